@@ -132,10 +132,12 @@ pub fn empty_until(millis: u64) -> String {
 #[must_use]
 pub fn rows_but(rows: u64, uncounted: u32) -> String {
     match (rows, uncounted) {
-        (_, 0) => format!("{} rows", number(rows)),
+        (_, 0) => counted(rows, "row"),
         (0, _) => "an unknown number of rows".to_owned(),
-        (_, 1) => format!("{} rows and those of 1 table that is not counted yet", number(rows)),
-        _ => format!("{} rows and those of {} tables that are not counted yet", number(rows), number(uncounted.into())),
+        _ => {
+            let others = counted_as(uncounted.into(), "table that is", "tables that are");
+            format!("{} and those of {others} not counted yet", counted(rows, "row"))
+        }
     }
 }
 

@@ -194,7 +194,7 @@ pub(crate) fn planned_with(
             }
             PlanLine::Dataset(one) => {
                 planned.push(*one);
-                let line = format!("planned {} of {selected} tables", planned.len());
+                let line = format!("planned {} of {}", planned.len(), output::counted(selected.into(), "table"));
                 progress.show_share(planned.len() as u64, selected.into(), &line);
             }
             PlanLine::Behind(table) => remarks.behind.push(table),

@@ -103,7 +103,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
             output::bold("to check with Spark on the legacy cluster"),
             output::sql(&proof.query)
         );
-        text += &format!("must give {} rows and the sum {}\n", output::number(proof.rows), proof.sum);
+        text += &format!("must give {} and the sum {}\n", output::counted(proof.rows, "row"), proof.sum);
     }
     for hint in &report.readers {
         let head = output::bold(&format!("to read it with {}", hint.reader));

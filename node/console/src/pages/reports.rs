@@ -191,7 +191,7 @@ fn proofs(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
             (None, Some(query)) => {
                 h2 { "Rules and checks" }
                 p.screen-only {
-                    "What each rule removed and what was compared stands in the documents of " (shown::number(summary.totals.proven)) " tables. "
+                    "What each rule removed and what was compared stands in the documents of " (shown::counted(summary.totals.proven, "table")) ". "
                     a href=(with_fields(AT, &ReportQuery { details: Some(true), ..query.clone() })) { "Read them" }
                 }
             }
@@ -204,11 +204,11 @@ fn proven(proofs: &Proofs) -> Markup {
     html! {
         h2 { "Rules and checks" }
         @if proofs.missing > 0 {
-            p.notice { "The evidence of " (shown::number(proofs.missing)) " tables could not be read now, and is missing here." }
+            p.notice { "The evidence of " (shown::counted(proofs.missing, "table")) " could not be read now, and is missing here." }
         }
         @if proofs.unconfirmed > 0 { p { "Not confirmed by Hive or Spark: " (shown::counted(proofs.unconfirmed, "table")) "." } }
         @if let Some(nulled) = &proofs.nulled {
-            p { (shown::number(nulled.values)) " values of " (shown::number(nulled.tables)) " tables do not fit their columns' types and are null, as Hive shows them; the tables' own reports say which columns." }
+            p { (shown::number(nulled.values)) " values of " (shown::counted(nulled.tables, "table")) " do not fit their columns' types and are null, as Hive shows them; the tables' own reports say which columns." }
         }
         div.columns {
             (Table::new("What was compared", &proofs.checks)
@@ -269,7 +269,7 @@ fn datasets(summary: &Summary, links: bool) -> Markup {
             .number("Rows", |line| html! { (lake::cell(line.rows, line.rows_note.as_deref())) (note(line.rows_note.as_deref())) })
             .column("First copy", |line| html! {
                 @if let Some(moved) = &line.moved {
-                    (shown::number(moved.rows_written)) " rows written, " (shown::bytes(moved.bytes_written))
+                    (shown::counted(moved.rows_written, "row")) " written, " (shown::bytes(moved.bytes_written))
                     br; small { (shown::number(moved.rows_read)) " read, " (shown::number(moved.rows_removed)) " removed" }
                 }
             })

@@ -189,7 +189,7 @@ impl<'a> Moment<'a> {
                 said(EventKind::Cutover, migrations.clone(), format!("cut-over {number}: {}", to.name()))
             }
             Entry::LagChanged { fence, lag } => {
-                one(EventKind::Round, fence, format!("{} partitions are behind the source", lag.behind))
+                one(EventKind::Round, fence, format!("{} behind the source", shown::partitions(lag.behind.into())))
             }
             Entry::Refused { fence, problem, .. } => because(EventKind::Refused, fence, problem),
             Entry::BatchStarted { fence, batch, attempt, runner } => {
@@ -340,5 +340,5 @@ impl<'a> Moment<'a> {
 }
 
 fn rows(totals: &BatchTotals) -> String {
-    format!("{} rows read, {} written", shown::number(totals.rows_in), shown::number(totals.rows_out))
+    format!("{} read, {} written", shown::counted(totals.rows_in, "row"), shown::number(totals.rows_out))
 }

@@ -67,8 +67,8 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             .map(|one| format!(" Verified at {}: {}.", shown::time(one.at_millis), one.summary));
         let first = evidence.filter(|_| migration.phase == Phase::Committed).map(|first| {
             format!(
-                " Its first copy equalled {source} under the plan at {validated_at}, with {} rows.{}",
-                shown::number(first.found.rows),
+                " Its first copy equalled {source} under the plan at {validated_at}, with {}.{}",
+                shown::counted(first.found.rows, "row"),
                 nulled(first) + by_spark(first)
             )
         });

@@ -24,14 +24,14 @@ impl RestoredPartition {
     /// What happens to it, in words.
     #[must_use]
     pub fn summary(&self) -> String {
-        let rows = |rows: Option<u64>| rows.map_or_else(|| "?".to_owned(), shown::number);
+        let rows = |rows: Option<u64>| rows.map_or_else(|| "? rows".to_owned(), |rows| shown::counted(rows, "row"));
         match self.before_round.filter(|_| !self.is_removed) {
             Some(round) => format!(
-                "back to its state before round {round}: {} rows in place of {}",
+                "back to its state before round {round}: {} in place of {}",
                 rows(self.rows_after),
-                rows(self.rows_now)
+                self.rows_now.map_or_else(|| "?".to_owned(), shown::number)
             ),
-            None => format!("out of the table, with {} rows", rows(self.rows_now)),
+            None => format!("out of the table, with {}", rows(self.rows_now)),
         }
     }
 }

@@ -108,14 +108,19 @@ impl Findings {
         match (self.all.first(), self.rows) {
             (None, Some(rows)) if self.index.rules.sources().iter().any(|table| table.format.is_opaque()) => {
                 format!(
-                    "equal to Spark's export of the source, which is the weaker proof: {} rows",
-                    shown::number(rows)
+                    "equal to Spark's export of the source, which is the weaker proof: {}",
+                    shown::counted(rows, "row")
                 )
             }
             (None, Some(rows)) if self.checks.iter().any(|check| check.rule == CHANGED_IN_READING) => {
-                format!("equal, with {CHANGED_IN_READING}: {} rows were read on each side", shown::number(rows))
+                format!(
+                    "equal, with {CHANGED_IN_READING}: {} read on each side",
+                    shown::counted_as(rows, "row was", "rows were")
+                )
             }
-            (None, Some(rows)) => format!("equal: {} rows were read on each side", shown::number(rows)),
+            (None, Some(rows)) => {
+                format!("equal: {} read on each side", shown::counted_as(rows, "row was", "rows were"))
+            }
             (None, None) if depth == Depth::Final => {
                 "equal: every data file was read during the cut-over, and the source's files are unchanged".to_owned()
             }

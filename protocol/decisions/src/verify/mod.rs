@@ -278,9 +278,11 @@ impl Findings {
 }
 
 fn counts(source: RowSum, target: RowSum) -> String {
-    match (shown::number(source.rows), shown::number(target.rows)) {
-        (source, target) if source == target => format!("both sides have {source} rows, with other values"),
-        (source, target) => format!("the source gives {source} rows, and the table has {target}"),
+    let rows = shown::counted(source.rows, "row");
+    if source.rows == target.rows {
+        format!("both sides have {rows}, with other values")
+    } else {
+        format!("the source gives {rows}, and the table has {}", shown::number(target.rows))
     }
 }
 

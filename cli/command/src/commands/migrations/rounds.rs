@@ -223,7 +223,7 @@ pub(super) fn await_tables(
         if !open.is_empty() {
             outages.tell(client, &open, &mut progress)?;
             let all = done.len() + open.len();
-            progress.show_share(done.len() as u64, all as u64, &format!("{} of {all} tables done", done.len()));
+            progress.show_share(done.len() as u64, all as u64, &format!("{} done", share(done.len(), all)));
             std::thread::sleep(poll_interval(began, u32::try_from(open.len()).unwrap_or(u32::MAX)));
         }
     }

@@ -162,7 +162,7 @@ fn details(detail: &MigrationDetail, names: &Names) -> String {
     }
     // While a round needs a person, the row has the counts of that round.
     let is_round = row.phase != Phase::Committed && row.follow.as_ref().is_some_and(|follow| follow.step.is_some());
-    let copied = format!("{} rows read, {} written", output::number(row.rows_in), output::number(row.rows_out));
+    let copied = format!("{} read, {} written", output::counted(row.rows_in, "row"), output::number(row.rows_out));
     line(if is_round { "this round" } else { "first copy" }, &copied);
     if let Some(follow) = &row.follow {
         let open = follow.step.map(|step| format!("; one is {}", step.label())).unwrap_or_default();

@@ -62,7 +62,7 @@ fn tiles(view: &FleetView, status: &Status, names: &NodeNames, now: u64) -> Mark
                 None => { "–" small { "nothing is running" } }
             } } }
             div { dt { "Rows read in first copies" } dd { (shown::number(status.rows_in)) small { @if status.uncounted == 0 { "of " (shown::number(status.rows_planned)) " by the footers" } @else { "the total is unknown: text files do not count their rows" } } } }
-            div { dt { "Written" } dd { (shown::bytes(status.bytes_out)) small { (shown::number(status.rows_removed)) " rows removed by rules" } } }
+            div { dt { "Written" } dd { (shown::bytes(status.bytes_out)) small { (shown::counted(status.rows_removed, "row")) " removed by rules" } } }
             div { dt { "Slots in use" } dd { (shown::number(busy)) small { "of " (shown::number(slots)) " on " (shown::counted(active.len() as u64, "node")) } } }
             div { dt { "Quorum" } dd { @if view.quorum { "✓ yes" } @else { "✕ no" } small { @match view.leader {
                 Some(leader) => { "led by node " (names.of(leader)) }

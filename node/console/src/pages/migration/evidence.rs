@@ -71,7 +71,7 @@ pub(crate) fn evidence(report: &Report, in_console: bool) -> Markup {
         } @else if report.table.is_none() && !report.migration.row.compares { p.empty { "No batch is done yet, so there is no evidence." } }
         @if let Some(proof) = &report.outsider {
             h2 { "For the legacy cluster" }
-            p { "This query must give " (shown::number(proof.rows)) " rows and the sum " code { (proof.sum) } "." }
+            p { "This query must give " (shown::counted(proof.rows, "row")) " and the sum " code { (proof.sum) } "." }
             (script(highlight::sql(&proof.query)))
         }
         @if !report.readers.is_empty() {

@@ -104,7 +104,7 @@ fn by_node(batches: &[BatchRow], names: &NodeNames, now: u64) -> Markup {
     let end = times().map(|(_, _, to)| *to).max().unwrap_or_default();
     let place = |moment: u64| (moment - start) as f64 / (end - start).max(1) as f64;
     let stretch = |(batch, from, to): &(&BatchRow, u64, u64)| Stretch {
-        name: format!("batch {}: {}, {} rows read", batch.id, shown::took(to - from), shown::number(batch.rows_in)),
+        name: format!("batch {}: {}, {} read", batch.id, shown::took(to - from), shown::counted(batch.rows_in, "row")),
         from: place(*from),
         to: place(*to),
         kind: if batch.state == "done" { "good" } else { "runs" },

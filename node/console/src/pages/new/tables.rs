@@ -168,7 +168,7 @@ pub(super) fn list(sheet: &Sheet, tables: &Tables) -> Markup {
         (hidden("seen", names.join("\n")))
         @if tables.text.is_empty() && !tables.free { (databases(all, &selected)) }
         div.row {
-            p role="status" { strong { (shown::number(found.len() as u64)) } " found of " (shown::number(all.len() as u64)) " tables" }
+            p role="status" { strong { (shown::number(found.len() as u64)) } " found of " (shown::counted(all.len() as u64, "table")) }
             @if !found.is_empty() {
                 button type="submit" name="choose" value="all" { "Select all " (shown::number(found.len() as u64)) }
                 button type="submit" name="choose" value="none" { "Select none of them" }
@@ -218,7 +218,7 @@ fn databases(all: &[TableName], selected: &[bool]) -> Markup {
 }
 
 fn count(chosen: usize, all: usize) -> Markup {
-    html! { strong { (shown::number(chosen as u64)) } " of " (shown::number(all as u64)) " tables are selected." }
+    html! { strong { (shown::number(chosen as u64)) } " of " (shown::counted_as(all as u64, "table is", "tables are")) " selected." }
 }
 
 /// What a tick changes on the page: how many tables are selected.
