@@ -1,11 +1,10 @@
 //! `report`: the evidence of one migration.
 
 use anyhow::Result;
-use skein_ledger::Phase;
 use skein_model::evidence::{RuleCheck, TableEvidence};
 use skein_model::sums::RowSum;
 use skein_model::witness::{Testimony, pairs};
-use skein_protocol::api::{MigrationRow, Report, SkippedComparisons, TrafficReport};
+use skein_protocol::api::{Report, SkippedComparisons, TrafficReport};
 use skein_protocol::notes::sentences_beside;
 use skein_protocol::report;
 
@@ -40,7 +39,7 @@ pub(crate) fn get(client: &Client, migration: &str) -> Result<Report> {
 pub(crate) fn render(report: &Report, batches: bool) -> String {
     let is_detailed = batches || output::is_verbose();
     let row = &report.migration.row;
-    let mut text = fitted(&output::tinted(tone(row), &report.verdict)) + "\n";
+    let mut text = fitted(&output::tinted(Tone::of_table(row), &report.verdict)) + "\n";
     text.push_str(&output::warnings::of_row(row));
     text.push('\n');
     text += &field("source", 10, &row.dataset.to_string());
@@ -121,16 +120,6 @@ fn traffic(traffic: &TrafficReport) -> String {
         table.push(std::iter::once(row.connection.to_string()).chain(row.cells()));
     }
     format!("\n{}\n{}{}\n", output::bold("requests and bytes"), table.render(), fitted(&traffic.note))
-}
-
-fn tone(row: &MigrationRow) -> Tone {
-    if row.phase == Phase::Quarantined || row.missing_rows().is_some() {
-        Tone::Bad
-    } else if row.phase.is_success() && row.problem.is_none() && row.warnings.is_empty() {
-        Tone::Good
-    } else {
-        Tone::Attention
-    }
 }
 
 fn evidence(report: &Report, table: &TableEvidence, is_detailed: bool) -> String {

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Result;
+use skein_protocol::api::{Condition, MigrationRow};
 
 use super::{paint_output, say};
 
@@ -18,6 +19,18 @@ pub(crate) enum Tone {
 }
 
 impl Tone {
+    /// The tone of a verdict about one table.
+    pub(crate) fn of_table(row: &MigrationRow) -> Self {
+        match row.condition {
+            condition if condition.is_grave() => Self::Bad,
+            condition if condition.needs_person() || row.old_rules.is_some() || !row.warnings.is_empty() => {
+                Self::Attention
+            }
+            Condition::Working | Condition::CutoverRuns | Condition::Ended => Self::Attention,
+            _ => Self::Good,
+        }
+    }
+
     fn style(self) -> &'static str {
         match self {
             Self::Good => "32",

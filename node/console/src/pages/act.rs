@@ -10,7 +10,7 @@ use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::{actions, bulk, tasks};
 use skein_protocol::api::{
-    ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, Retirement, RetirementQuery, SyncRequest, Verb,
+    ActionRequest, DecisionRequest, PlanDecision, Retirement, RetirementQuery, SyncRequest, Verb,
 };
 
 use super::bulk::{left_alone, table_names};
@@ -20,8 +20,8 @@ use super::{missing_rows, versions};
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, lacks_comment};
 use crate::parts::form::{Fields, invalid};
-use crate::parts::notice::{Done, empty_until};
-use crate::parts::page::{explained, inside};
+use crate::parts::notice::Done;
+use crate::parts::page::inside;
 use crate::{Reply, Visit, Visitor};
 
 /// Tables whose checks the confirmation of a retirement shows. Each takes dozens of requests to the store and the catalog.
@@ -135,7 +135,7 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
         _ => actions::decide_on(&api, caller, asked.decision(verb)?).await?,
     };
     let redirect = if tables.skipped.is_empty() { back::after(&fields, Done::Action(verb), &answer) } else { None };
-    let content = html! { (outcome(verb.label(), &asked, &answer)) (tables.skipped_list()) };
+    let content = html! { (back::outcome(&answer, &asked.back)) (tables.skipped_list()) };
     Ok(redirect.unwrap_or_else(|| inside(&visitor, "", verb.label(), content).into_response()))
 }
 
@@ -200,15 +200,6 @@ async fn retirement_checks(api: &Api, visitor: &Visitor, chosen: &[MigrationId])
             "These are the checks of " (MAX_CHECKED) " tables only. " code { "skein retire --dry-run" } " shows those of all."
         } }
     })
-}
-
-fn outcome(name: &str, asked: &Asked, answer: &ActionAnswer) -> Markup {
-    html! {
-        p role="status" { (name) ": accepted for " (answer.done) " of " (asked.chosen.len().max(answer.done as usize + answer.refused.len())) "." }
-        @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
-        @for refused in &answer.refused { (explained(&refused.problem)) }
-        p { a.button href=(asked.back) { "Back" } }
-    }
 }
 
 #[cfg(test)]

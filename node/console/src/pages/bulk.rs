@@ -2,7 +2,6 @@
 //!
 //! The page holds every migration as it was seen. What has moved on by the time that somebody confirms is left alone and named.
 
-use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use axum::response::IntoResponse;
@@ -10,18 +9,16 @@ use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, Run};
-use skein_model::problem::Problem;
 use skein_model::shown;
-use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::bulk;
 use skein_node_api::handlers::views;
-use skein_protocol::api::{ActionAnswer, Preview, PreviewRequest, Refusals, RefusedAction, Seen, Verb};
+use skein_protocol::api::{Preview, PreviewRequest, Refusals, Seen, Verb};
 
 use super::{missing_rows, versions};
 use crate::parts::back::{self, BACK};
 use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing};
-use crate::parts::notice::{Done, empty_until};
+use crate::parts::notice::Done;
 use crate::parts::page::{badge, code, inside, policy_link};
 use crate::parts::table::Table;
 use crate::{Page, Reply, Visit, Visitor};
@@ -184,37 +181,9 @@ pub(crate) async fn confirm(Visit(api, visitor): Visit, fields: Fields) -> Reply
     let seen = read(fields.one("seen")).ok_or_else(|| invalid("it names no migrations".to_owned()))?;
     let answer = bulk::carry_out(&api, &caller, action, &seen, fields.one("reason")).await?;
     Ok(back::after(&fields, Done::Action(action), &answer).unwrap_or_else(|| {
-        let content = outcome(&api, &answer, seen.len(), &origin(&fields, &query));
+        let content = back::outcome(&answer, &origin(&fields, &query));
         inside(&visitor, AT, action.label(), content).into_response()
     }))
-}
-
-fn outcome(api: &Api, answer: &ActionAnswer, asked: usize, back: &str) -> Markup {
-    let kind = if answer.refused.is_empty() { "notice good" } else { "notice" };
-    let mut reasons: BTreeMap<(&str, &str), (&Problem, Vec<&RefusedAction>)> = BTreeMap::new();
-    for refused in &answer.refused {
-        let problem = &refused.problem;
-        let same = reasons.entry((problem.code.as_str(), &problem.why)).or_insert((problem, Vec::new()));
-        same.1.push(refused);
-    }
-    let name = |refused: &RefusedAction| {
-        let dataset = refused.problem.dataset.clone();
-        dataset.or_else(|| api.core.ledger.read(|state| Some(state.migration(refused.migration)?.dataset.to_string())))
-    };
-    html! {
-        p.(kind) role="status" { "Accepted for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." }
-        @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
-        p { a.button href=(back) { "Back to the list" } }
-        @if !reasons.is_empty() { h2 { "Left alone" } }
-        @for (problem, all) in reasons.values() {
-            section.card {
-                p { (code(problem.code)) " " (problem.why) ". " (problem.next) "." }
-                ul.names { @for refused in all {
-                    li { a href={ (AT) "/" (refused.migration) } { (name(refused).unwrap_or_else(|| refused.migration.to_string())) } }
-                } }
-            }
-        }
-    }
 }
 
 /// Migrations as they were seen, in one field: thousands of fields would make the page several times as long.

@@ -14,9 +14,7 @@ use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::{bulk, quarantine};
 use skein_node_api::lists::in_phase::InPhase;
 use skein_node_api::request::extract::Params;
-use skein_protocol::api::{
-    ActionAnswer, CauseRow, Page as Rows, QuarantineFilter, QuarantineRequest, QuarantineRow, Verb,
-};
+use skein_protocol::api::{CauseRow, Page as Rows, QuarantineFilter, QuarantineRequest, QuarantineRow, Verb};
 use skein_protocol::judgement::OpenFixes;
 
 use crate::parts::back::{self, BACK};
@@ -25,7 +23,7 @@ use crate::parts::form::{Fields, hidden, invalid, search_field, search_form};
 use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
-use crate::parts::page::{code, inside, migration_link, page_links, prose, refusals, time};
+use crate::parts::page::{code, inside, migration_link, page_links, prose, time};
 use crate::parts::table::Table;
 use crate::parts::with_fields;
 use crate::{Page, Reply, Visit, Visitor, place};
@@ -187,7 +185,6 @@ fn migrations(visitor: &Visitor, cause: &CauseRow, rows: &[QuarantineRow], names
 fn buttons(cause: &CauseRow) -> Markup {
     let all = shown::number(u64::from(cause.count));
     html! {
-        p.hint { "A retry plans again and begins with the first batch. What is discarded ends as cancelled and can be retried later." }
         div.row.decide {
             (ask_for_comment())
             button.if-ticked type="submit" name="verb" value="replay" { "Retry " span.ticked { "ticked" } }
@@ -236,7 +233,8 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     }
     let answer = quarantine::act_on(&api, &acting.caller, asked, request).await?;
     let done = if request == Request::Cancel { Done::Discarded } else { Done::Action(Verb::Replay) };
-    let page = || inside(&visitor, AT, name, outcome(&answer, back::address(&fields).unwrap_or(AT))).into_response();
+    let page =
+        || inside(&visitor, AT, name, back::outcome(&answer, back::address(&fields).unwrap_or(AT))).into_response();
     Ok(back::after(&fields, done, &answer).unwrap_or_else(page))
 }
 
@@ -302,13 +300,4 @@ fn asked(fields: &Fields, all: bool) -> Result<QuarantineRequest, ApiError> {
         return Err(ApiError::invalid("the request", "no migration is ticked", "go back and tick some"));
     }
     Ok(QuarantineRequest { migrations, reason, ..QuarantineRequest::default() })
-}
-
-fn outcome(answer: &ActionAnswer, back: &str) -> Markup {
-    let all = u64::from(answer.done) + answer.refused.len() as u64;
-    html! {
-        p role="status" { "Accepted for " (shown::number(u64::from(answer.done))) " of " (shown::number(all)) "." }
-        (refusals(&answer.refused))
-        p { a.button href=(back) { "Back to the quarantine" } }
-    }
 }

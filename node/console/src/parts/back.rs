@@ -1,11 +1,16 @@
 //! Where a person was before an action: forms carry that address, and the answer leads there.
 
+use std::collections::BTreeMap;
+
 use axum::response::Response;
-use maud::Markup;
-use skein_protocol::api::ActionAnswer;
+use maud::{Markup, html};
+use skein_model::problem::Code;
+use skein_model::shown::number;
+use skein_protocol::api::{ActionAnswer, RefusedAction};
 
 use super::form::Fields;
-use super::notice::{Done, Notice};
+use super::notice::{Done, Notice, empty_until};
+use super::page::explained;
 use crate::parts::form::hidden;
 
 /// The field with the address.
@@ -30,6 +35,31 @@ pub(crate) fn after(fields: &Fields, done: Done, answer: &ActionAnswer) -> Optio
     }
     let address = address(fields)?;
     Some(Notice { done, count: answer.done, empty_until: answer.empty_until, approvals: answer.approvals }.at(address))
+}
+
+/// The page after an action that could not simply lead back. Refusals with the same reason are told once.
+pub(crate) fn outcome(answer: &ActionAnswer, back: &str) -> Markup {
+    let asked = u64::from(answer.done) + answer.refused.len() as u64;
+    let mut by_reason: BTreeMap<(Code, &str), Vec<&RefusedAction>> = BTreeMap::new();
+    for refused in &answer.refused {
+        by_reason.entry((refused.problem.code, &refused.problem.why)).or_default().push(refused);
+    }
+    html! {
+        @for version in &answer.versions {
+            p role="status" { (version.summary) }
+            @if let Some(problem) = &version.refused { (explained(problem)) }
+        }
+        @if asked > 0 { p role="status" { "Accepted for " (number(answer.done.into())) " of " (number(asked)) "." } }
+        @if let Some(approvals) = answer.approvals { p { (approvals) } }
+        @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
+        @for alike in by_reason.values() {
+            (explained(&alike[0].problem))
+            ul.names { @for refused in alike { @if let Some(name) = &refused.problem.dataset {
+                li { a href={ "/console/migrations/" (refused.migration) } { (name) } }
+            } } }
+        }
+        p { a.button href=(back) { "Back" } }
+    }
 }
 
 /// Browsers read `\` as `/`, drop tabs and line ends, and resolve `..` also where it is encoded.

@@ -167,7 +167,7 @@ fn nothing_of_another_team_is_on_any_page_of_the_console() {
         let form =
             [("csrf", &*red.csrf().await), ("verb", "cancel"), ("chosen", &site.id("bluebird-waits").to_string())];
         let refused = red.send("/console/act", &form, Some(HOST)).await;
-        assert!(refused.text.contains("accepted for 0 of 1") && !refused.text.contains(MARK), "{}", refused.text);
+        assert!(refused.text.contains("Accepted for 0 of 1") && !refused.text.contains(MARK), "{}", refused.text);
         assert_eq!(site.phase("bluebird-waits"), Phase::Approval);
     });
 }

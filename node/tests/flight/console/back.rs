@@ -100,8 +100,8 @@ fn a_refusal_is_explained_and_no_form_leads_out_of_the_console() {
         let ann = Browser::signed_in(&site, &site.token).await;
         let csrf = ann.csrf().await;
         for (name, verb, back, said) in [
-            ("a", "pause", "//example.com/console", "accepted for 1 of 1"),
-            ("b", "pause", "/console/..//example.com", "accepted for 1 of 1"),
+            ("a", "pause", "//example.com/console", "Accepted for 1 of 1"),
+            ("b", "pause", "/console/..//example.com", "Accepted for 1 of 1"),
             ("c", "resume", "/console/migrations", "WRONG_PHASE"),
         ] {
             let fields = [("csrf", &*csrf), ("verb", verb), ("chosen", &site.id(name).to_string()), ("back", back)];

@@ -30,7 +30,7 @@ fn a_migration_is_approved_watched_and_rolled_back_without_a_script() {
         let plan = browser.page(&format!("/console/migrations/{}/plan", site.id("a"))).await;
         assert!(plan.contains("Spark SQL</summary>") && plan.contains("<summary>All columns</summary>"), "{plan}");
         let done = browser.act("approve", "a").await;
-        assert!(done.text.contains("accepted for 1 of 1"), "{}", done.text);
+        assert!(done.text.contains("Accepted for 1 of 1"), "{}", done.text);
         site.until_phase("a", Phase::Committed).await;
         assert!(site.history("a").iter().any(|line| line.contains("was approved")));
         let report = browser.page("/console/migrations/db.a/report").await;
@@ -166,7 +166,7 @@ fn a_viewer_sees_no_button_and_its_forms_are_refused() {
         let stranger = Browser::signed_in(&site, &token(&site, "s", &["operator"], Some("others")).await).await;
         assert_eq!(stranger.get("/console/migrations/db.a").await.status, StatusCode::NOT_FOUND);
         assert!(stranger.page("/console/migrations").await.contains("0 migrations"));
-        assert!(stranger.act("cancel", "a").await.text.contains("accepted for 0 of 1"));
+        assert!(stranger.act("cancel", "a").await.text.contains("Accepted for 0 of 1"));
         assert_eq!(site.phase("a"), Phase::Approval);
     });
 }

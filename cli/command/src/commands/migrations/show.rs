@@ -8,7 +8,7 @@ use skein_model::problem::Code;
 use skein_model::shown;
 use skein_planner::difference::PlanDifference;
 use skein_protocol::api::{
-    ApprovalRow, BatchRow, Condition, MigrationDetail, MigrationRow, PlanDiff, PlannedDataset, StoryItem, Verb,
+    ApprovalRow, BatchRow, MigrationDetail, MigrationRow, PlanDiff, PlannedDataset, StoryItem, Verb,
 };
 use skein_protocol::readiness::ReadinessItem;
 use skein_protocol::stage::TableStage;
@@ -91,13 +91,7 @@ fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
 fn print_verdict(row: &MigrationRow) -> Result<()> {
     let mut state = vec![row.state()];
     state.extend(row.old_rules.clone());
-    let tone = match row.condition {
-        condition if condition.is_grave() => Tone::Bad,
-        condition if condition.needs_person() || row.old_rules.is_some() => Tone::Attention,
-        Condition::Working | Condition::CutoverRuns | Condition::Ended => Tone::Attention,
-        _ => Tone::Good,
-    };
-    output::verdict(tone, &format!("{}: {}", row.dataset, state.join(", ")))
+    output::verdict(Tone::of_table(row), &format!("{}: {}", row.dataset, state.join(", ")))
 }
 
 /// The problem of a table, and the facts that its owner needs.

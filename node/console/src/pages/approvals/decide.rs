@@ -22,7 +22,7 @@ use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
-use crate::parts::page::{explained, inside, policy_address, refusals};
+use crate::parts::page::{inside, policy_address};
 use crate::{Reply, Visit, Visitor};
 
 const APPROVES_VERSION: &str = "The version takes effect once it has all its approvals. Published tables then take its rules, and \
@@ -181,7 +181,7 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Reply 
         true => "Approved",
         false => "Rejected",
     };
-    Ok(inside(&visitor, AT, title, outcome(&answer, asked, next, back)).into_response())
+    Ok(inside(&visitor, AT, title, html! { (back::outcome(&answer, back)) (next) }).into_response())
 }
 
 /// The way to what waits next: of the same policy, or of any.
@@ -201,18 +201,4 @@ pub(super) fn next_plan(api: &Api, visitor: &Visitor, policy: PolicyName) -> Res
             p { a.button.primary href=(policy_address(&policy)) { "Go to policy " (policy) } }
         })
     })
-}
-
-fn outcome(answer: &ActionAnswer, asked: usize, next: Markup, back: &str) -> Markup {
-    html! {
-        @for version in &answer.versions {
-            p role="status" { (version.summary) }
-            @if let Some(problem) = &version.refused { (explained(problem)) }
-        }
-        @if asked > 0 { p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." } }
-        @if let Some(approvals) = answer.approvals { p { (approvals) } }
-        (refusals(&answer.refused))
-        (next)
-        p { a.button href=(back) { "Back" } }
-    }
 }

@@ -12,7 +12,7 @@ use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_api::error::{ApiError, explain};
-use skein_protocol::api::{Condition, MigrationRow, RefusedAction};
+use skein_protocol::api::{Condition, MigrationRow};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 use skein_protocol::stage::TableStage;
 
@@ -260,15 +260,6 @@ pub(crate) fn policy_address(policy: &PolicyName) -> String {
 
 pub(crate) fn policy_link(policy: &PolicyName) -> Markup {
     html! { a href=(policy_address(policy)) { (policy) } }
-}
-
-/// The problems of the first refused migrations, and how many others there are.
-pub(crate) fn refusals(refused: &[RefusedAction]) -> Markup {
-    const SHOWN: usize = 20;
-    html! {
-        @for one in refused.iter().take(SHOWN) { (explained(&one.problem)) }
-        @if refused.len() > SHOWN { p { "And " (refused.len() - SHOWN) " more were refused." } }
-    }
 }
 
 /// The name of a table, as a link to its migration.

@@ -141,7 +141,7 @@ fn all_plans_of_a_policy_are_decided_about_as_they_were_seen() {
         assert_eq!(site.phase("a"), Phase::Approval);
         let seen = hidden(&browser.page("/console/approvals").await, "seen").to_owned();
         let done = decide(&seen).await;
-        assert!(done.text.contains("Done for 3 of 3"), "{}", done.text);
+        assert!(done.text.contains("Accepted for 3 of 3"), "{}", done.text);
         site.until_committed_now(&["a", "b", "c"]).await;
     });
 }
@@ -175,7 +175,7 @@ fn a_rejection_names_its_plans_and_leads_to_the_next_one() {
             assert_eq!(send(&ann, wrong).await.status, StatusCode::BAD_REQUEST, "{wrong}");
         }
         let done = send(&ann, &chosen).await;
-        assert!(done.text.contains("Done for 1 of 1") && done.text.contains("Next: db.b"), "{}", done.text);
+        assert!(done.text.contains("Accepted for 1 of 1") && done.text.contains("Next: db.b"), "{}", done.text);
         assert_eq!((site.phase("a"), site.phase("b")), (Phase::Cancelled, Phase::Approval));
         assert!(site.history("a").iter().any(|line| line.contains("too early")));
     });

@@ -47,7 +47,7 @@ fn await_tasks(client: &Client, tables: Vec<MigrationRow>) -> Result<TaskOutcome
             Some(follow) if follow.task.is_none() => follow.task_problem.clone(),
             _ => {
                 let detail = client.migration(row.id)?;
-                let why = format!("the table is in phase {}", row.phase);
+                let why = format!("the table is {}", row.state());
                 detail.problem.or_else(|| {
                     Some(Problem::new(Code::WrongPhase, "its task", why, "`skein show` tells what it waits for"))
                 })

@@ -6,9 +6,9 @@ use anyhow::{Result, bail};
 use skein_decisions::retire::Retirement;
 use skein_ledger::Phase;
 use skein_model::ids::MigrationId;
-use skein_protocol::api::{HandoverRequest, MigrationRow, NOT_RETIRED, NextKind, RemovalStep};
+use skein_protocol::api::{HandoverRequest, MigrationRow, NOT_RETIRED, NextKind, RemovalStep, Verb};
 
-use super::super::act::refusals;
+use super::super::act::{refusals, tell_effect};
 use super::super::rounds::print_share;
 use super::super::selection::{Selection, skipped_text};
 use super::{ask, handover, run_tasks, select};
@@ -37,9 +37,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
             output::tell(
                 &(skipped_text(&skipped) + &warnings::missing_rows(&open) + &findings(&read_advice(client, &open)?)),
             );
-            let general = "After this, late writes are no longer noticed and the cut-over cannot be reverted.";
-            let own = next_step::matching(client, NextKind::Retire, &open).and_then(|step| step.confirmation);
-            note!("{}", own.as_deref().unwrap_or(general));
+            tell_effect(client, Verb::Retire, &open)?;
         }
         ask("retire", &open, arguments.yes)?;
         let stopped: BTreeSet<MigrationId> =
