@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use skein_ledger::consumers::{UseStanding, VIEWS_REPOSITORY};
-use skein_ledger::tasks::Comparison;
+use skein_ledger::tasks::{Comparison, Depth};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::named_enum;
@@ -48,14 +48,27 @@ pub(crate) fn is_in_step(migration: &Migration) -> bool {
         return false;
     };
     let lag = &following.lag;
-    let is_doubted =
-        migration.verified().is_some_and(|one| one.result > Comparison::Behind && one.rounds == following.rounds);
     lag.as_of > 0
         && lag.behind == 0
         && lag.problem.is_none()
         && migration.held() == 0
-        && !is_doubted
+        && !is_doubted(migration)
         && following.left_out.is_none()
+}
+
+/// The last verification, unless a round has changed the table since.
+pub(crate) fn current_verdict(table: &Migration) -> Option<(Comparison, Depth)> {
+    let following = table.following.as_deref()?;
+    let last = following.verified.as_ref().filter(|last| last.rounds == following.rounds)?;
+    Some((last.result, last.depth))
+}
+
+pub(crate) fn is_doubted(table: &Migration) -> bool {
+    current_verdict(table).is_some_and(|(result, _)| result > Comparison::Behind)
+}
+
+pub(crate) fn is_verified(table: &Migration) -> bool {
+    matches!(current_verdict(table), Some((Comparison::Equal, Depth::Full | Depth::Final)))
 }
 
 /// The recorded scans of a policy's consumers. They are indexed at the first question, so keep one for all tables of a policy.

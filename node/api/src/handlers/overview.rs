@@ -17,6 +17,7 @@ use skein_ledger::tasks::Task;
 use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
+use skein_model::shown;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::fleet::certificates;
 use skein_node_runtime::fleet::view::source;
@@ -205,13 +206,13 @@ impl Failing {
         if !self.outages.is_empty() {
             let lines = self.outages.into_values().map(|(count, outage)| {
                 let Problem { what, why, next, .. } = outage.problem();
-                let tables = if count == 1 { "1 table waits".to_owned() } else { format!("{count} tables wait") };
+                let tables = shown::counted_as(count.into(), "table waits", "tables wait");
                 format!("{tables}: {what} ({why}). {next}")
             });
             return Some(lines.collect::<Vec<_>>().join(". "));
         }
         let (count, Problem { code, why, next, .. }) = self.batches.into_values().max_by_key(|(count, _)| *count)?;
-        let batches = if count == 1 { "1 batch waits".to_owned() } else { format!("{count} batches wait") };
+        let batches = shown::counted_as(count.into(), "batch waits", "batches wait");
         Some(format!("{batches} for another try ({code}: {why}); {next}"))
     }
 }

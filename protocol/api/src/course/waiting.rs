@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use skein_decisions::machine::{Step, next};
 use skein_decisions::schedule::BatchLimit;
-use skein_ledger::entry::Request;
 use skein_ledger::migration::{Migration, Phase};
 use skein_ledger::state::State;
 use skein_model::ids::ConnectionName;
@@ -34,7 +33,7 @@ pub fn waits_for(
         return match migration.phase {
             Phase::Approval => Some(approvals(state, migration)),
             Phase::Validation => witness(state, migration),
-            phase => phase.is_stopped().then(|| person(state, migration)),
+            phase => phase.is_stopped().then(|| "a person".to_owned()),
         };
     };
     Some(match obstacle {
@@ -64,7 +63,7 @@ pub(crate) fn is_all_drained(state: &State) -> bool {
 }
 
 fn turn_under(limit: &BatchLimit) -> String {
-    let batches = if limit.most == 1 { "1 batch".to_owned() } else { format!("{} batches", limit.most) };
+    let batches = shown::counted_as(limit.most.into(), "batch", "batches");
     match &limit.connection {
         None => format!("its turn: its policy allows {batches} at once (`run.maxParallel`)"),
         Some(name) => format!(
@@ -105,21 +104,9 @@ fn approvals(state: &State, migration: &Migration) -> String {
     }
 }
 
-/// Somebody who does one of the things that are possible.
-fn person(state: &State, migration: &Migration) -> String {
-    let verbs = [(Request::Resume, "resumes"), (Request::Retry, "retries"), (Request::Cancel, "cancels")];
-    let possible = verbs.into_iter().filter(|(request, _)| state.allows(migration, *request).is_ok());
-    let possible: Vec<&str> = possible.map(|(_, verb)| verb).collect();
-    match possible.split_last() {
-        Some((last, [])) => format!("somebody who {last} it"),
-        Some((last, others)) => format!("somebody who {} or {last} it", others.join(", ")),
-        None => "somebody who looks at it".to_owned(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use skein_ledger::entry::Entry;
+    use skein_ledger::entry::{Entry, Request};
     use skein_ledger::scenario::Scenario;
     use skein_model::data_plane::Class;
     use skein_model::problem::{Code, Problem};
@@ -184,7 +171,7 @@ mod tests {
         assert_eq!(said(&scenario, first, 59_999), "the next attempt at 1970-01-01 00:01:00Z");
         assert_eq!(said(&scenario, first, 60_000), "a free slot");
         scenario.request(first, Request::Pause);
-        assert_eq!(said(&scenario, first, 0), "somebody who resumes, retries or cancels it");
+        assert_eq!(said(&scenario, first, 0), "a person");
         scenario.request(first, Request::Cancel);
         assert_eq!(said(&scenario, first, 0), "");
     }

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use skein_ledger::cutover::Cutover;
 use skein_ledger::outage::Resource;
 use skein_ledger::outbox::{MessageText, Topic};
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::PolicyName;
-use skein_model::problem::Code;
+use skein_model::problem::{Code, Problem};
 use skein_model::shown::{self, number};
 use skein_policy::Approver;
 
 use super::incidents::{Cause, Incident, current};
-use crate::api::encoded;
+use crate::api::{CutoverView, encoded};
 
 /// Tables, policies or nodes that a message names. Further ones are counted.
 const NAMED: usize = 5;
@@ -29,7 +30,7 @@ pub(super) fn text(state: &State, cause: &Cause, incidents: &[&Incident<'_>], ea
         Cause::Difference(code) => stopped(Phase::Paused, *code, &migrations),
         Cause::Quarantined(code) => stopped(Phase::Quarantined, *code, &migrations),
         Cause::Lagging(policy) => lagging(policy, &migrations),
-        Cause::Cutover(number, _) => cutover(state, *number),
+        Cause::Cutover(number, _) => cutover(state, &state.cutovers()[number]),
         Cause::NodeDown => nodes_down(state, incidents),
         Cause::Outage(resource) => outage(state, resource),
         Cause::Done(policy) => done(state, policy),
@@ -92,7 +93,7 @@ fn people(record: &PolicyRecord, authors: &str, rule: Option<skein_policy::Appro
     let owner = &record.policy.owner;
     let mut lines = vec![format!("Policy {} of {owner}, submitted by {authors}", record.policy.name)];
     lines.extend(rule.map(|rule| {
-        let count = if rule.count == 1 { "1 approver".to_owned() } else { format!("{} approvers", rule.count) };
+        let count = shown::counted(rule.count.into(), "approver");
         let team = if rule.by == Approver::Owner { format!(" of {owner}") } else { String::new() };
         format!("Needs {count}{team}{}", if rule.not_by_submitter { ", other than the submitter" } else { "" })
     }));
@@ -108,17 +109,12 @@ fn stopped(phase: Phase, code: Code, migrations: &[&Migration]) -> MessageText {
             format!("/console/migrations?phase={phase}&code={code}"),
         ),
     };
-    let reason = |one: &&Migration| {
-        let why = one.problem.as_ref().map_or("", |problem| &problem.why);
-        format!("{}: {}", one.dataset, shown::shortened(why, REASON_CHARS))
-    };
-    let mut details = some(migrations.iter().map(reason));
+    let mut text = with_reasons(title, page, migrations, |one| one.problem.as_deref());
     let mut policies: BTreeMap<&PolicyName, u64> = BTreeMap::new();
     migrations.iter().for_each(|one| *policies.entry(&one.policy).or_default() += 1);
     let counted = some(policies.iter().map(|(policy, count)| format!("{policy} ({})", number(*count))));
-    details.push(format!("{} {}", if policies.len() == 1 { "Policy" } else { "Policies" }, counted.join(", ")));
-    let next = migrations.iter().find_map(|one| one.problem.as_ref()).map_or("", |problem| &problem.next);
-    MessageText { title, details, next: shown::shortened(next, 2 * REASON_CHARS), page }
+    text.details.push(format!("{} {}", if policies.len() == 1 { "Policy" } else { "Policies" }, counted.join(", ")));
+    text
 }
 
 fn lagging(policy: &PolicyName, migrations: &[&Migration]) -> MessageText {
@@ -129,40 +125,38 @@ fn lagging(policy: &PolicyName, migrations: &[&Migration]) -> MessageText {
             format!("/console/migrations?policy={}", encoded(&policy.0)),
         ),
     };
-    let problem = |one: &Migration| one.following.as_ref().and_then(|following| following.lag.problem.clone());
+    with_reasons(title, page, migrations, |one| one.following.as_ref()?.lag.problem.as_deref())
+}
+
+/// A message that has the reason of each table, and the advice of the first.
+fn with_reasons(
+    title: String,
+    page: String,
+    migrations: &[&Migration],
+    problem: fn(&Migration) -> Option<&Problem>,
+) -> MessageText {
     let reason = |one: &&Migration| {
-        let why = problem(one).map(|problem| problem.why).unwrap_or_default();
-        format!("{}: {}", one.dataset, shown::shortened(&why, REASON_CHARS))
+        let why = problem(one).map_or("", |problem| &problem.why);
+        format!("{}: {}", one.dataset, shown::shortened(why, REASON_CHARS))
     };
-    let next = migrations.iter().find_map(|one| problem(one)).map(|problem| problem.next).unwrap_or_default();
+    let next = migrations.iter().find_map(|one| problem(one)).map_or("", |problem| &problem.next);
     MessageText {
         title,
         details: some(migrations.iter().map(reason)),
-        next: shown::shortened(&next, 2 * REASON_CHARS),
+        next: shown::shortened(next, 2 * REASON_CHARS),
         page,
     }
 }
 
-fn cutover(state: &State, number: u64) -> MessageText {
-    let view =
-        state.cutovers().get(&number).map(|cutover| crate::api::CutoverView::of(state, cutover, cutover.since()));
-    let mut details = some(
-        view.iter()
-            .flat_map(|view| &view.tables)
-            .map(|table| table.dataset.to_string())
-            .collect::<Vec<_>>()
-            .into_iter(),
-    );
-    let problem = view.as_ref().and_then(|view| view.problem.as_ref());
-    details.extend(problem.map(|problem| shown::shortened(&problem.why, REASON_CHARS)));
+fn cutover(state: &State, cutover: &Cutover) -> MessageText {
+    let view = CutoverView::of(state, cutover, cutover.since());
+    let mut details = some(view.tables.iter().map(|table| table.dataset.to_string()));
+    details.extend(view.problem.iter().map(|problem| shown::shortened(&problem.why, REASON_CHARS)));
     MessageText {
-        title: view
-            .as_ref()
-            .map(|view| format!("Cut-over {number} of {}: {}", view.policy, view.summary))
-            .unwrap_or_default(),
+        title: format!("Cut-over {} of {}: {}", cutover.number, view.policy, view.summary),
         details,
-        next: problem.map_or("Open the cut-over to see its steps.", |problem| &problem.next).to_owned(),
-        page: format!("/console/cutovers/{number}"),
+        next: view.problem.map_or("Open the cut-over to see its steps.".to_owned(), |problem| problem.next),
+        page: format!("/console/cutovers/{}", cutover.number),
     }
 }
 
@@ -206,7 +200,7 @@ fn done(state: &State, policy: &PolicyName) -> MessageText {
         _ => ("compared and equal", "Read the report."),
     };
     let published = count(Phase::Committed) + count(Phase::Compared);
-    let tables = if published == 1 { "1 table".to_owned() } else { format!("{} tables", number(published)) };
+    let tables = shown::counted(published, "table");
     let mut targets: Vec<_> = all.iter().filter(|one| one.phase.is_success()).map(|one| &one.target).collect();
     targets.sort();
     let mut details = some(targets.into_iter().map(ToString::to_string));

@@ -3,11 +3,11 @@
 use skein_decisions::cutover::blocker::{Blocker, BlockerKind};
 use skein_ledger::Migration;
 use skein_ledger::policies::PolicyRecord;
-use skein_ledger::tasks::{Comparison, Depth};
+use skein_ledger::tasks::Comparison;
 use skein_policy::ReadinessKey as Gate;
 
 use crate::judgement::Judgement;
-use crate::stage::is_in_step;
+use crate::stage::{is_doubted, is_in_step, is_verified};
 use crate::usage::UsageEvidence;
 
 /// The chores of a published table. Among several tables, the first comes first.
@@ -103,19 +103,4 @@ fn requires(judged: &Judgement<'_>, gate: Gate) -> bool {
 pub(super) fn predates_policy(table: &Migration, record: &PolicyRecord) -> bool {
     let compared_at = table.following.as_ref().map_or(0, |following| following.lag.as_of);
     record.changed_after(table.generation) > Some(compared_at.max(table.committed_at.unwrap_or(0)))
-}
-
-/// The last verification, unless a round has changed the table since.
-fn current_verdict(table: &Migration) -> Option<(Comparison, Depth)> {
-    let following = table.following.as_deref()?;
-    let last = following.verified.as_ref().filter(|last| last.rounds == following.rounds)?;
-    Some((last.result, last.depth))
-}
-
-fn is_doubted(table: &Migration) -> bool {
-    current_verdict(table).is_some_and(|(result, _)| result > Comparison::Behind)
-}
-
-fn is_verified(table: &Migration) -> bool {
-    matches!(current_verdict(table), Some((Comparison::Equal, Depth::Full | Depth::Final)))
 }

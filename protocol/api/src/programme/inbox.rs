@@ -67,14 +67,7 @@ impl InboxKind {
             C::Held => Self::Held,
             C::UnmovedWriters => Self::Writers,
             C::ProbationEnded => Self::Retirement,
-            C::CutoverRuns
-            | C::Working
-            | C::Published
-            | C::Probation
-            | C::Retired
-            | C::Compared
-            | C::LeftOut
-            | C::Ended => return None,
+            _ => return None,
         })
     }
 }

@@ -13,7 +13,7 @@ use skein_model::source::ViewDefinition;
 use skein_policy::ReadinessKey;
 
 use super::{ReadinessFacts, ReadinessState, ReadinessTable, ViewDoubt, ViewScan, catalog, timestamps, trino};
-use crate::stage::{PolicyScans, is_in_step};
+use crate::stage::{PolicyScans, current_verdict, is_in_step};
 use crate::usage::UsageEvidence;
 
 pub(super) const NAMES: [(ReadinessKey, &str); 11] = [
@@ -279,9 +279,7 @@ fn in_step(migration: Option<&Migration>, has_old_rules: bool, policy: &PolicyNa
 }
 
 fn verified(migration: Option<&Migration>, policy: &PolicyName) -> Option<Gap> {
-    let following = migration.and_then(|table| table.following.as_deref());
-    let last = following.and_then(|one| one.verified.as_ref().filter(|last| last.rounds == one.rounds));
-    match last.map(|last| (last.result, last.depth)) {
+    match migration.and_then(current_verdict) {
         Some((Comparison::Equal, Depth::Full | Depth::Final)) => None,
         Some((Comparison::Differs, _)) => open("it differs from its source: run `skein verify TABLE --repair`"),
         _ => unknown(format!("run `skein verify --policy {policy}`, or let the cut-over do it")),

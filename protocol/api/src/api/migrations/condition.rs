@@ -160,7 +160,7 @@ impl Condition {
         }
     }
 
-    /// A sentence about so many tables in this condition, without its full stop.
+    /// A sentence about so many tables that wait in this condition, without its full stop.
     #[must_use]
     pub fn sentence(self, tables: u64) -> String {
         let (one, several, rest) = match self {
@@ -168,27 +168,19 @@ impl Condition {
             Self::CutoverHeldUp => ("table is", "tables are", "in a cut-over that is held up"),
             Self::CutoverApproval => ("table waits", "tables wait", "for the approval of a cut-over"),
             Self::CutoverConfirmation => ("table waits", "tables wait", "until the writers are stopped"),
-            Self::CutoverRuns => ("table is", "tables are", "being cut over"),
             Self::Approval => ("plan waits", "plans wait", "for an approval"),
-            Self::Quarantined => ("table is", "tables are", "quarantined"),
             Self::Paused | Self::PausedByRequest => ("table is", "tables are", "paused"),
             Self::ClearValues => ("earlier copy still has", "earlier copies still have", "clear values"),
             Self::MissingDocuments => ("table has", "tables have", "missing plans or evidence"),
             Self::LostPartitions => ("table has", "tables have", "lost partitions since the cut-over"),
             Self::NoQualifiedNode => ("table waits", "tables wait", "for a node that qualifies"),
             Self::Outage => ("table waits", "tables wait", "for a connection or a disk"),
-            Self::Working => ("table is", "tables are", "in progress"),
             Self::Held => ("table has", "tables have", "partitions that are rolled back"),
             Self::Overdue => ("table lags behind its", "tables lag behind their", "source"),
             Self::UnmovedWriters => ("table has", "tables have", "writers that have not moved"),
             Self::ProbationEnded => ("table has ended its", "tables have ended their", "probation"),
-            Self::Published => ("table is", "tables are", "published"),
-            Self::Probation => ("table is", "tables are", "on probation"),
             Self::Blocking => ("table blocks", "tables block", "other policies"),
-            Self::Retired => ("table is", "tables are", "retired"),
-            Self::Compared => ("table is", "tables are", "equal"),
-            Self::LeftOut => ("table is", "tables are", "left out"),
-            Self::Ended => ("table was", "tables were", "cancelled or rolled back"),
+            _ => ("table is", "tables are", self.as_str()),
         };
         format!("{} {rest}", shown::counted_as(tables, one, several))
     }
