@@ -10,7 +10,8 @@ const TABLES: usize = 60;
 const FIRST_SOUND: usize = 10;
 const SCREEN_LINES: usize = 40;
 
-const RULES: &str = "schema: { mask: [{ column: email, with: redact }] }\ncutover: { quiet: 1s, probation: 1h }";
+const RULES: &str =
+    "schema: { mask: [{ column: email, with: redact, ifMissing: skip }] }\ncutover: { quiet: 1s, probation: 1h }";
 
 fn table(number: usize) -> String {
     format!("shop.t{number:02}")
@@ -151,20 +152,20 @@ fn publish(person: &Person<'_>) {
         let file = published[table(number)]["data_files"][0].as_str().expect("it has a file");
         fs::remove_file(file.trim_start_matches("file://")).expect("it can be removed");
     }
-    person.reads("verify shop", 3, "38 of 50 tables equal").names("shop.t48").names("10 skipped");
+    person.reads("verify shop", 3, "38 of 50 tables equal").names("12 tables: different").names("10 skipped");
     person.finds("verify shop --last", 3, &names(0..TABLES));
 }
 
 fn move_jobs(person: &Person<'_>) {
     let scan = "consumers scan jobs --policy shop --report etl";
-    person.reads(scan, 2, "60 files").names("job00.sql");
+    person.reads(scan, 2, "60 files").names("not understood: 12");
     let jobs = Vec::from_iter((0..TABLES).map(|number| format!("job{number:02}")));
     person.finds(scan, 2, &jobs);
 }
 
 fn cut_over(person: &Person<'_>) {
     let dry_run = person.reads("cutover shop --dry-run", 1, "it cannot begin");
-    dry_run.names("shop.t00").names("Writers have not moved");
+    dry_run.names("paused with DIFFERENCE").names("quarantined with FILE_DAMAGED").names("Writers have not moved");
     assert_eq!(dry_run.0.matches("job00.sql").count(), 1, "a writer is listed once");
     assert!(!dry_run.0.contains("in sync as of"), "a table that is fine is listed");
     person.finds("cutover shop --dry-run", 1, &[names(0..TABLES), vec!["job56.py".to_owned()]].concat());

@@ -10,7 +10,7 @@ use skein_protocol::api::{
 };
 
 use super::outcome::await_ends;
-use super::selection::{Selection, SkippedTable, WithSkipped};
+use super::selection::{Selection, SkippedTable, WithSkipped, skipped_text};
 use crate::args::ActionArgs;
 use crate::client::{Client, ITEMS_PER_REQUEST};
 use crate::exit::Exit;
@@ -28,7 +28,7 @@ pub(super) fn chosen(client: &Client, action: Action, arguments: &ActionArgs) ->
         None => Selection::allowing(client, &arguments.choice, action.into())?,
         phases => Selection::read_in_phases(client, &arguments.choice, phases.clone(), |_| None)?,
     };
-    selection.announced(&format!("none of these tables allows {} now", Verb::from(action)))
+    selection.required(&format!("none of these tables allows {} now", Verb::from(action)))
 }
 
 pub(super) fn carry_out(
@@ -114,7 +114,7 @@ pub(crate) fn finish(
         if let Some(approvals) = answer.approvals {
             note!("{approvals}");
         }
-        output::tell(&refusals(&answer.refused));
+        output::tell(&(refusals(&answer.refused) + &skipped_text(skipped)));
         for version in &answer.versions {
             note!("{}", output::one_line(&version.summary));
             if let Some(problem) = &version.refused {

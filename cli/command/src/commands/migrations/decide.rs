@@ -93,13 +93,12 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
             !is_of_version || options.approve && waits(row) && !is_replaced && !is_new_round
         });
     }
-    let skipped = selection.skipped.clone();
     let is_empty = selection.tables.is_empty() && versions.is_empty();
-    if !is_empty && !output::is_verbose() {
+    if !is_empty && output::is_text() && !output::is_verbose() {
         // Nobody expects a decision about a table that is published and needs none.
         selection.skipped.retain(|table| table.lacks_rows || !table.is_at_rest);
     }
-    let rows = if selection.tables.is_empty() && !is_empty { Vec::new() } else { selection.announced(none)?.tables };
+    let Selection { tables: rows, skipped } = if is_empty { selection.required(none)? } else { selection };
     let mut items = items(&rows)?;
     if let Some(wanted) = options.plan {
         let [item] = items.as_mut_slice() else {

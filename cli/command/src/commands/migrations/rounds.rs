@@ -6,14 +6,14 @@ use std::time::Instant;
 
 use anyhow::Result;
 use skein_ledger::Phase;
-use skein_model::ids::{MigrationId, PolicyName};
+use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
 use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationRow, RoundRow, SyncRequest};
 
 use super::act::refusals;
 use super::list::brief_table;
 use super::outages::OutageNotices;
-use super::selection::{Selection, WithSkipped, skipped_text, unless_published};
+use super::selection::{Selection, WithSkipped, read_again, skipped_text, unless_published};
 use crate::args::Choice;
 use crate::client::{Client, ids, refused_ids};
 use crate::commands::wait::poll_interval;
@@ -23,8 +23,6 @@ use crate::output::removals::{self, TableRemoval};
 use crate::output::{self, Table, Tone, note, warnings};
 use crate::progress::Progress;
 
-/// More tables are read from their policies' lists.
-const READ_SINGLY: usize = 10;
 /// The lines that the tables which are not in sync may take.
 const LAG_LINES: usize = 10;
 const DEFAULT_ROUNDS: u64 = 20;
@@ -230,20 +228,6 @@ pub(super) fn await_tables(
     progress.end("");
     done.sort_by(|one, other| one.dataset.cmp(&other.dataset));
     Ok(done)
-}
-
-fn read_again(client: &Client, rows: &[MigrationRow]) -> Result<Vec<MigrationRow>> {
-    if rows.len() <= READ_SINGLY {
-        return rows.iter().map(|row| Ok(client.migration(row.id)?.row)).collect();
-    }
-    let (ids, policies): (BTreeSet<MigrationId>, BTreeSet<&PolicyName>) =
-        rows.iter().map(|row| (row.id, &row.policy)).unzip();
-    let mut found = Vec::new();
-    for policy in policies {
-        let all = client.all_migrations(&[("policy", policy.0.clone()), ("superseded", "true".to_owned())])?;
-        found.extend(all.into_iter().filter(|row| ids.contains(&row.id)));
-    }
-    Ok(found)
 }
 
 pub(crate) fn list(client: &Client, migration: &str, limit: Option<u32>) -> Result<()> {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Result, bail};
 use serde::Serialize;
 use skein_ledger::Phase;
-use skein_model::ids::{MigrationId, TableName};
+use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::problem::Code;
 use skein_protocol::api::{Filter, MigrationRow, Preview, PreviewRequest, Verb, split_values};
 
@@ -13,6 +13,8 @@ use crate::args::Choice;
 use crate::client::{Client, ids};
 use crate::output;
 
+/// More tables are read from their policies' lists.
+const READ_SINGLY: usize = 10;
 /// The lines that the skipped tables may take.
 const SKIPPED_LINES: usize = 6;
 
@@ -116,11 +118,6 @@ impl Selection {
         }
         Ok(self)
     }
-
-    /// The same, and it always names the skipped tables at once, because a question may follow.
-    pub(crate) fn announced(self, if_empty: &str) -> Result<Self> {
-        self.required(if_empty).inspect(|selection| output::tell(&skipped_text(&selection.skipped)))
-    }
 }
 
 /// An answer as a document that also lists the skipped tables.
@@ -129,6 +126,21 @@ pub(crate) struct WithSkipped<'a, T> {
     #[serde(flatten)]
     pub(crate) answer: &'a T,
     pub(crate) skipped: &'a [SkippedTable],
+}
+
+/// The present rows of these tables.
+pub(super) fn read_again(client: &Client, rows: &[MigrationRow]) -> Result<Vec<MigrationRow>> {
+    if rows.len() <= READ_SINGLY {
+        return rows.iter().map(|row| Ok(client.migration(row.id)?.row)).collect();
+    }
+    let (ids, policies): (BTreeSet<MigrationId>, BTreeSet<&PolicyName>) =
+        rows.iter().map(|row| (row.id, &row.policy)).unzip();
+    let mut found = Vec::new();
+    for policy in policies {
+        let all = client.all_migrations(&[("policy", policy.0.clone()), ("superseded", "true".to_owned())])?;
+        found.extend(all.into_iter().filter(|row| ids.contains(&row.id)));
+    }
+    Ok(found)
 }
 
 /// The filter of `choice`, unless it only names tables.

@@ -44,7 +44,7 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     let selection = tables_to_hand_over(client, arguments)?;
     if selection.tables.is_empty() {
         let none = "none of these tables is left to cut over\nnext: `skein list` shows how far they are";
-        return selection.announced(none).map(|_| Exit::Failure);
+        return selection.required(none).map(|_| Exit::Failure);
     }
     let Selection { mut tables, skipped } = selection;
     if !arguments.dry_run
@@ -298,7 +298,7 @@ pub(crate) fn waiting_for_approval(client: &Client, choice: &Choice) -> Result<O
 pub(crate) fn approve(client: &Client, cutover: &CutoverView, reason: &str, yes: bool) -> Result<Exit> {
     if !yes {
         note!("{}", verdict(cutover));
-        output::tell(&text(cutover));
+        output::tell(&(text(cutover) + &output::section(&view::course(cutover))));
     }
     require_consent(&format!("approve cut-over {}?", cutover.number), yes)?;
     show_approved(send(client, cutover.number, &CutoverDecisionRequest::new(CutoverDecision::Approve, reason))?)

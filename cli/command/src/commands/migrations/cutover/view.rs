@@ -15,7 +15,9 @@ use crate::next_step;
 use crate::output::{self, Table, Tone, field, note, some_of, warnings};
 
 /// The lines of a cut-over between its verdict and its next step.
-const CUTOVER_LINES: usize = 30;
+const CUTOVER_LINES: usize = 22;
+/// The same of a preview, which has no warnings above it.
+const PREVIEW_LINES: usize = 31;
 const KEYS: usize = 10;
 
 pub(crate) fn list(client: &Client) -> Result<()> {
@@ -70,9 +72,8 @@ pub(super) fn verdict(cutover: &CutoverView) -> String {
     format!("{name} of {}: {}", cutover.policy, cutover.summary)
 }
 
-/// The course of a cut-over that nobody has agreed to yet, in a paragraph. Verbose output has each step with its time.
+/// The course of a cut-over that can begin. Verbose output has each step with its time.
 fn steps(cutover: &CutoverView) -> String {
-    use CutoverStep as S;
     if output::is_verbose() {
         let mut steps = Table::new(&["STEP", "BEGAN", "~WHAT"]);
         for step in &cutover.steps {
@@ -80,9 +81,12 @@ fn steps(cutover: &CutoverView) -> String {
         }
         return steps.render();
     }
-    if cutover.problem.is_some() || cutover.number > 0 && cutover.step != S::Approval {
-        return String::new();
-    }
+    if cutover.problem.is_some() || cutover.number > 0 { String::new() } else { course(cutover) }
+}
+
+/// The main steps in a paragraph, for a person who is asked to agree to them.
+pub(super) fn course(cutover: &CutoverView) -> String {
+    use CutoverStep as S;
     let main = cutover.steps.iter().filter(|one| matches!(one.step, S::Verify | S::Stop | S::Quiet | S::HandOver));
     output::fitted(&main.map(|one| &one.what).join(" ")) + "\n"
 }
@@ -121,13 +125,23 @@ pub(super) fn text(cutover: &CutoverView) -> String {
         blockers += &output::fitted(&format!("Writers have not moved: {writers}\n"));
     }
     blockers.extend(of_writers.map(|problem| field("  to do", KEYS, &problem.next)));
+    // A table that only lacks a required item quotes the checklist, which says the same for all tables.
+    let items = Vec::from_iter(cutover.readiness.iter().map(|item| format!("\"{}\" is ", item.name)));
+    let (unready, held): (Vec<_>, Vec<_>) =
+        problems(&cutover.tables).partition(|(_, problem)| items.iter().any(|item| problem.why.starts_with(item)));
+    if let Some((_, problem)) = unready.first() {
+        let count = output::number(unready.len() as u64);
+        let names = some_of(unready.iter().map(|(table, _)| table));
+        blockers += &output::fitted(&format!("{count} held up by a required item below: {names}\n"));
+        blockers += &field("  to do", KEYS, &problem.next);
+    }
     let scans = some_of(cutover.scans.iter().map(|scan| &scan.summary));
     let scans = if scans.is_empty() { scans } else { field("scanned", KEYS, &scans) };
     let risks = cutover.tables.iter().filter_map(|table| Some((table.warning.as_ref()?, &table.dataset)));
     output::sections(
-        CUTOVER_LINES,
+        if cutover.number == 0 { PREVIEW_LINES } else { CUTOVER_LINES },
         &[
-            &|lines| output::by_cause_within(lines, "held up", problems(&cutover.tables)),
+            &|lines| output::by_cause_within(lines, "held up", held.iter().copied()),
             &|_| blockers.clone(),
             &|lines| output::by_cause_within(lines, "left out", problems(&cutover.skipped)),
             &|_| warnings::of_tables(risks.clone()),

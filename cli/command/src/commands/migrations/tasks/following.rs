@@ -47,12 +47,12 @@ pub(crate) fn unfollow(client: &Client, choice: &Choice, undo: bool, reason: &st
         let state = if undo { "no longer left out" } else { "kept, and left out from now on" };
         note!("{}: {state}", output::counted(answer.done.into(), "table"));
     }
-    Ok(end(&answer.refused))
+    Ok(end(&answer.refused, &skipped))
 }
 
 fn allowing(client: &Client, choice: &Choice, verb: Verb, wanted: &str) -> Result<Selection> {
     let none = format!("none of these tables {wanted}\nnext: `skein list` shows how far they are");
-    Selection::allowing(client, choice, verb)?.announced(&none)
+    Selection::allowing(client, choice, verb)?.required(&none)
 }
 
 /// Prints the outcome of `command`, with a `remark` on the tables that are done.
@@ -61,11 +61,10 @@ pub(super) fn tell(command: &str, outcome: &TaskOutcome, skipped: &[SkippedTable
     if !output::document(&document)? && !outcome.done.is_empty() {
         note!("{command}: done for {}; {remark}", output::counted(outcome.done.len() as u64, "table"));
     }
-    output::tell(&skipped_text(skipped));
-    Ok(end(&outcome.refused))
+    Ok(end(&outcome.refused, skipped))
 }
 
-fn end(refused: &[RefusedAction]) -> Exit {
-    output::tell(&refusals(refused));
+fn end(refused: &[RefusedAction], skipped: &[SkippedTable]) -> Exit {
+    output::tell(&(refusals(refused) + &skipped_text(skipped)));
     Exit::Failure.unless(refused.is_empty())
 }

@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use skein_decisions::retire::Retirement;
 use skein_ledger::Phase;
 use skein_model::ids::MigrationId;
-use skein_protocol::api::{HandoverRequest, MigrationRow, NOT_RETIRED, NextKind, RemovalStep, Verb};
+use skein_protocol::api::{Condition, HandoverRequest, MigrationRow, NOT_RETIRED, NextKind, RemovalStep, Verb};
 
 use super::super::act::{refusals, tell_effect};
 use super::super::rounds::print_share;
@@ -20,7 +20,7 @@ use crate::output::{self, Table, note, warnings};
 
 /// The node makes dozens of requests to the store and the catalog for each table's advice, and mostly waits for them.
 const REQUESTS_AT_ONCE: usize = 8;
-const FINDING_LINES: usize = 24;
+const FINDING_LINES: usize = 20;
 
 pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
     let Selection { tables, skipped } = select(client, &arguments.choice, "cut over", |row| handover(row).is_some())?;
@@ -32,7 +32,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
     if !open.is_empty() {
         if !arguments.yes {
             if shown.is_empty() && output::is_text() {
-                refuse_during_probation(client, &open)?;
+                refuse_during_probation(&open)?;
             }
             output::tell(
                 &(skipped_text(&skipped) + &warnings::missing_rows(&open) + &findings(&read_advice(client, &open)?)),
@@ -86,13 +86,12 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
 }
 
 /// Spares the caller a question if the node would refuse every table.
-fn refuse_during_probation(client: &Client, tables: &[MigrationRow]) -> Result<()> {
-    let earliest = tables.iter().min_by_key(|row| handover(row).map_or(u64::MAX, |one| one.probation_until));
-    let step = earliest.and_then(|row| next_step::read_of_table(client, &row.id.to_string()));
-    match step.filter(|step| step.kind == NextKind::Probation).and_then(|step| step.until) {
-        Some(until) => bail!("nothing was retired: the probation lasts until {}", output::time(until)),
-        None => Ok(()),
+fn refuse_during_probation(tables: &[MigrationRow]) -> Result<()> {
+    let earliest = tables.iter().filter_map(|row| Some((handover(row)?.probation_until, row.condition))).min();
+    if let Some((until, Condition::Probation)) = earliest {
+        bail!("nothing was retired: the probation lasts until {}", output::time(until));
     }
+    Ok(())
 }
 
 pub(crate) fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Vec<Retirement>> {
@@ -129,11 +128,13 @@ fn read_one(client: &Client, id: MigrationId, mut since: Option<u64>) -> Result<
     }
 }
 
-/// Each kind of finding under a heading that counts its tables. Every kind gets its share of the lines.
+/// Each kind of finding under a heading that counts its tables. The kinds that concern lost data come first.
 fn findings(sources: &[Retirement]) -> String {
     let found =
         sources.iter().flat_map(|source| source.findings().map(|(heading, lines)| (heading, (lines, &source.dataset))));
-    let kinds = Vec::from_iter(output::by_key(found).into_iter().map(|(heading, tables)| {
+    let mut kinds = Vec::from_iter(output::by_key(found));
+    kinds.sort_by_key(|(heading, _)| !matches!(*heading, "No removal is advised" | "Only in the source"));
+    let kinds = Vec::from_iter(kinds.into_iter().map(|(heading, tables)| {
         move |lines: usize| {
             let pairs = tables.iter().flat_map(|(lines, table)| lines.iter().map(move |line| (line.clone(), table)));
             let heading = format!("{heading} ({})", output::counted(tables.len() as u64, "table"));

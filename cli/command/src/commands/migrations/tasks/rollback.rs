@@ -9,6 +9,7 @@ use skein_protocol::api::{Action, MigrationRow, RollbackPreview, RollbackRequest
 
 use super::super::act::{self, refusals};
 use super::super::rounds::published;
+use super::super::selection::skipped_text;
 use super::{ask, await_tasks};
 use crate::args::RollbackArgs;
 use crate::client::Client;
@@ -32,6 +33,7 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
             output::print(&targets(chosen))?;
             note!("a table that somebody else has written since would be refused; no source is touched");
         }
+        output::tell(&skipped_text(&selection.skipped));
         return Ok(Exit::Success);
     }
     if output::is_text() && (!arguments.action.yes || output::is_verbose()) {

@@ -24,7 +24,7 @@ use crate::output::{self, Table, Tone, field, note, one_line, warnings};
 
 /// The lines of the results of all tables, of the findings of one table, and of the sample rows of one finding.
 const RESULT_LINES: usize = 8;
-const FINDING_LINES: usize = 14;
+const FINDING_LINES: usize = 12;
 const SAMPLE_LINES: usize = 8;
 
 #[derive(Debug, Serialize)]
@@ -65,12 +65,16 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs) -> Result<Exit> {
     if output::is_text() {
         let state = within_windows("equal to the source", &done);
         print_verdict(done.len() - unequal.len(), done.len() + refused.len(), &state, &skipped)?;
+        // The next step concerns the worst table, so that one is explained.
+        let explained = if output::is_verbose() { &unequal[..] } else { &unequal[..unequal.len().min(1)] };
+        if explained.len() < unequal.len() {
+            let results = unequal.iter().map(|row| (in_words(result(row)).to_owned(), &row.dataset));
+            output::print(&(output::findings(RESULT_LINES, "table", results) + "\n"))?;
+        }
         let lists_all = output::is_verbose() || *last || done.len() == 1;
         let equal = done.iter().filter(|row| lists_all && result(row) == Some(Comparison::Equal));
-        output::print(&verdicts(unequal.iter().copied().chain(equal)))?;
-        // The next step concerns the worst table, so that one is explained.
-        let explained = if output::is_verbose() { unequal.len() } else { 1 };
-        for table in unequal.iter().take(explained).map(|row| read(row)) {
+        output::print(&verdicts(explained.iter().copied().chain(equal)))?;
+        for table in explained.iter().map(|row| read(row)) {
             let VerifiedTable { dataset, verification, .. } = table?;
             let mut samples = verification.iter().flat_map(|report| &report.findings).flat_map(|one| &one.samples);
             has_own_rows |= samples.any(|sample| !sample.is_source);
@@ -112,6 +116,14 @@ fn print_verdict(equal: usize, asked: usize, state: &str, skipped: &[SkippedTabl
         output::some_of(skipped.iter().map(|table| &table.dataset))
     );
     output::verdict(Tone::Attention, &text)
+}
+
+fn in_words(result: Option<Comparison>) -> &'static str {
+    match result {
+        Some(Comparison::Differs) => "different from the source",
+        Some(Comparison::Behind) => "behind the source",
+        _ => "not known to be equal",
+    }
 }
 
 fn can_catch_up(follow: &FollowStatus) -> bool {
