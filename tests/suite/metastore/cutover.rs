@@ -202,5 +202,6 @@ fn a_metastores_tables_survive_the_retirement_of_their_neighbours_and_of_the_sta
         ["elsewhere", "t_sound"].map(|name| format!("rm -r '{}/.{name}.skein-retired'\n", folder.replace("file:", "")));
     assert!(printed.ends_with(&format!("in a shell\n{}", removed.concat())), "{printed}");
     assert!(printed.contains("ret.owner") && printed.contains("ret.kept") && !printed.contains("DROP"), "{printed}");
-    assert_eq!(printed.matches("its entry is dropped").count(), 1, "{printed}");
+    let dropped = printed.lines().find_map(|line| line.strip_prefix("The catalog entry is dropped for "));
+    assert!(dropped.is_some_and(|names| !names.contains(',')), "exactly one entry is dropped: {printed}");
 }

@@ -35,7 +35,7 @@ fn on_a_terminal_apply_and_cutover_ask_and_run_to_the_end() {
     assert_eq!(node.cli.show("shop.orders")["row"]["phase"], "approval");
     assert!(answering(&world, &node, &["y"], "apply policy.yaml", 0).contains("2 of 2 tables published"));
 
-    answering(&world, &node, &["y", "y", "n"], "cutover shop", 3);
+    answering(&world, &node, &["y", "n"], "cutover shop", 3);
     assert_eq!(node.cli.status()["next"]["kind"], "confirmWriters");
     assert!(answering(&world, &node, &["y"], "cutover shop", 0).contains("Start the writers"));
     for table in ["shop.orders", "shop.refunds"] {

@@ -66,7 +66,7 @@ fn a_managed_table_is_external_only_while_its_writers_have_left_it() {
         Some(node.cli.run(&["retire", "kept.daily", "--yes"])).filter(|one| !one.stderr.contains("probation"))
     });
     let printed = retired.ended_with(0).stdout;
-    assert!(printed.contains("its entry is dropped"), "{printed}");
+    assert!(printed.contains("The catalog entry is dropped for kept.daily."), "{printed}");
     assert!(printed.contains("kept.db/.daily.skein-retired'"), "{printed}");
     assert_eq!(contents(&folder), files);
 }

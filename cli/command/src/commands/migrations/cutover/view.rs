@@ -151,3 +151,48 @@ pub(super) fn text(cutover: &CutoverView) -> String {
         ],
     )
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use skein_ledger::cutover::CutoverSettings;
+    use skein_model::ids::{Generation, MigrationId};
+    use skein_model::problem::Code;
+
+    use super::*;
+
+    #[test]
+    fn a_dry_run_of_ten_thousand_tables_with_many_causes_fits_and_names_each_writer_once() {
+        let table = |number: u32| {
+            let name = TableName::new("db", format!("t{number}"));
+            let cause: String = number.to_string().bytes().map(|digit| char::from(digit - b'0' + b'a')).collect();
+            CutoverTable {
+                migration: MigrationId::derive(&"p".into(), Generation(1), &name),
+                summary: "in sync".to_owned(),
+                warning: None,
+                problem: Some(Problem::new(Code::Io, "it", cause, "mend it").of(&name)),
+                target: name.clone(),
+                dataset: name,
+            }
+        };
+        let item = |number: u32| {
+            json!({ "key": "grants", "name": format!("item {number}"), "state": "open", "isRequired": number == 10,
+                    "cure": "do this and that, ".repeat(8), "tables": [] })
+        };
+        let settings = CutoverSettings::of(&Default::default(), Default::default());
+        let mut preview: CutoverView = serde_json::from_value(json!({
+            "number": 0, "policy": "p", "team": "t", "step": CutoverStep::Approval, "summary": "it cannot begin",
+            "steps": [], "tables": [], "settings": settings, "requestedBy": "ann", "approvedBy": [], "allowed": [],
+            "unmovedWriters": Vec::from_iter((0..5_000).map(|number| format!("etl: job{number}.sql:1"))),
+            "readiness": Vec::from_iter((0..11).map(item)), "skipped": [], "now": 0,
+        }))
+        .unwrap();
+        preview.tables = (0..10_000).map(table).collect();
+        preview.problem.clone_from(&preview.tables[0].problem);
+        let text = text(&preview);
+        assert!(text.lines().count() <= PREVIEW_LINES, "{text}");
+        assert!(text.contains("--verbose shows all 10,000 causes"), "{text}");
+        assert!(text.contains("item 10 (required)"), "{text}");
+        assert_eq!(text.matches("job0.sql").count(), 1, "{text}");
+    }
+}

@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use skein_decisions::retire::Retirement;
 use skein_ledger::Phase;
 use skein_model::ids::MigrationId;
-use skein_protocol::api::{Condition, HandoverRequest, MigrationRow, NOT_RETIRED, NextKind, RemovalStep, Verb};
+use skein_protocol::api::{Condition, HandoverRequest, MigrationRow, NOT_RETIRED, RemovalStep, Verb};
 
 use super::super::act::{refusals, tell_effect};
 use super::super::rounds::print_share;
@@ -130,6 +130,8 @@ fn read_one(client: &Client, id: MigrationId, mut since: Option<u64>) -> Result<
 
 /// Each kind of finding under a heading that counts its tables. The kinds that concern lost data come first.
 fn findings(sources: &[Retirement]) -> String {
+    // A retired table gets the statements that delete its source, so nothing that they destroy may be left out.
+    let lines = if sources.iter().any(|source| source.retired_at.is_some()) { usize::MAX } else { FINDING_LINES };
     let found =
         sources.iter().flat_map(|source| source.findings().map(|(heading, lines)| (heading, (lines, &source.dataset))));
     let mut kinds = Vec::from_iter(output::by_key(found));
@@ -141,7 +143,7 @@ fn findings(sources: &[Retirement]) -> String {
             format!("{}\n{}", output::bold(&heading), output::findings(lines.saturating_sub(1), "table", pairs))
         }
     }));
-    output::sections(FINDING_LINES, &Vec::from_iter(kinds.iter().map(|kind| kind as &dyn Fn(usize) -> String)))
+    output::sections(lines, &Vec::from_iter(kinds.iter().map(|kind| kind as &dyn Fn(usize) -> String)))
 }
 
 fn sizes(sources: &[Retirement]) -> String {
