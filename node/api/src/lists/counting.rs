@@ -3,7 +3,7 @@
 //! In: rows with the conditions that they fail. Out: facets. A facet is counted as if nothing were asked of it, so that people see what
 //! another value would give; what follows from a policy is counted once a policy and summed at the end.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::{Phase, State};
 use skein_model::problem::Code;
@@ -111,20 +111,18 @@ impl Counts {
 
     /// The counts by name. What is asked for is in them, even if there is none.
     pub(crate) fn facets(&self, rows: &Rows, conditions: &Conditions) -> Facets {
-        let name = |state: &ListState| state.as_str().to_owned();
-        let states = ListState::ALL.iter().map(name).zip(self.states).collect();
-        let phases = Phase::ALL.iter().map(|phase| phase.as_str().to_owned()).zip(self.phases).collect();
-        let stages = TableStage::ALL.iter().map(|stage| stage.as_str().to_owned()).zip(self.stages).collect();
-        let codes = Code::ALL.iter().map(|code| code.as_str().to_owned()).zip(self.codes.iter().copied()).collect();
-        let nodes = rows.nodes.iter().map(ToString::to_string).zip(self.nodes.iter().copied()).collect();
-        let strategies = rows.strategies.iter().cloned().zip(self.strategies.iter().copied()).collect();
-        let one = |value: &str| vec![value.to_owned()];
-        let teams = self.of_families(rows, |family| (one(&family.team), bit(FacetName::Team)));
-        let policies = self.of_families(rows, |family| (one(&family.policy.0), bit(FacetName::Policy)));
+        let states = named(ListState::ALL.map(ListState::as_str), &self.states);
+        let phases = named(Phase::ALL.map(Phase::as_str), &self.phases);
+        let stages = named(TableStage::ALL.map(TableStage::as_str), &self.stages);
+        let codes = named(Code::ALL.iter().copied().map(Code::as_str), &self.codes);
+        let teams = self.of_families(rows, |family| vec![(family.team.clone(), bit(FacetName::Team))]);
+        let policies = self.of_families(rows, |family| vec![(family.policy.0.clone(), bit(FacetName::Policy))]);
         let connections = self.of_families(rows, |family| {
-            let [source, target] = &family.connections;
-            let both = if source == target { one(&source.0) } else { vec![source.0.clone(), target.0.clone()] };
-            (both, bit(FacetName::Connection))
+            let distinct = BTreeSet::from_iter(&family.connections);
+            distinct.into_iter().map(|name| (name.0.clone(), bit(FacetName::Connection))).collect()
+        });
+        let labels = self.of_families(rows, |family| {
+            family.labels.iter().map(|(key, value)| (format!("{key}={value}"), conditions.label_bit(key))).collect()
         });
         let all = [
             (FacetName::State, states),
@@ -132,43 +130,25 @@ impl Counts {
             (FacetName::Phase, phases),
             (FacetName::Team, teams),
             (FacetName::Policy, policies),
-            (FacetName::Label, self.labels(rows, conditions)),
+            (FacetName::Label, labels),
             (FacetName::Code, codes),
-            (FacetName::Strategy, strategies),
+            (FacetName::Strategy, named(&rows.strategies, &self.strategies)),
             (FacetName::Connection, connections),
-            (FacetName::Owner, nodes),
+            (FacetName::Owner, named(&rows.nodes, &self.nodes)),
         ];
         let facets = all.into_iter().filter_map(|(name, counts)| facet(name, counts, conditions));
         Facets { total: self.total, abandoned: self.abandoned, facets: facets.collect() }
     }
 
-    /// Migrations by something that their family has: its values, and the condition that is left out.
-    fn of_families(&self, rows: &Rows, of: impl Fn(&Family) -> (Vec<String>, Fails)) -> Vec<(String, u64)> {
+    /// Counts migrations by the values that their family has. Each value comes with the condition that its count leaves out.
+    fn of_families(&self, rows: &Rows, of: impl Fn(&Family) -> Vec<(String, Fails)>) -> Vec<(String, u64)> {
         let mut counts: BTreeMap<String, u64> = BTreeMap::new();
         for (number, family) in rows.families.iter().enumerate() {
-            let (values, left_out) = of(family);
-            for value in values {
-                let count = self.of_family(number, left_out);
+            let (matching, nearly) = self.families[number];
+            for (value, left_out) in of(family) {
+                let count = matching + if left_out != 0 && self.fails[number] == left_out { nearly } else { 0 };
                 if count > 0 {
                     *counts.entry(value).or_default() += count;
-                }
-            }
-        }
-        counts.into_iter().collect()
-    }
-
-    fn of_family(&self, number: usize, left_out: Fails) -> u64 {
-        let (matching, nearly) = self.families[number];
-        matching + if left_out != 0 && self.fails[number] == left_out { nearly } else { 0 }
-    }
-
-    fn labels(&self, rows: &Rows, conditions: &Conditions) -> Vec<(String, u64)> {
-        let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-        for (number, family) in rows.families.iter().enumerate() {
-            for (key, value) in &family.labels {
-                let count = self.of_family(number, conditions.label_bit(key));
-                if count > 0 {
-                    *counts.entry(format!("{key}={value}")).or_default() += count;
                 }
             }
         }
@@ -193,4 +173,8 @@ fn facet(name: FacetName, counts: Vec<(String, u64)>, conditions: &Conditions) -
     let more = values.len().saturating_sub(MAX_FACET_VALUES) as u64;
     values.truncate(MAX_FACET_VALUES);
     (!values.is_empty()).then_some(Facet { name, values, more })
+}
+
+fn named(values: impl IntoIterator<Item = impl ToString>, counts: &[u64]) -> Vec<(String, u64)> {
+    values.into_iter().zip(counts).map(|(value, count)| (value.to_string(), *count)).collect()
 }

@@ -37,14 +37,14 @@ pub(crate) const OUT: Fails = 1 << 31;
 #[derive(Debug, Clone)]
 pub(crate) struct Conditions {
     pub(crate) asked: Filter,
-    states: Vec<ListState>,
-    stages: Vec<TableStage>,
-    phases: Vec<Phase>,
-    codes: Vec<Code>,
-    owners: Vec<NodeId>,
+    states: BTreeSet<ListState>,
+    stages: BTreeSet<TableStage>,
+    phases: BTreeSet<Phase>,
+    codes: BTreeSet<Code>,
+    owners: BTreeSet<NodeId>,
     teams: BTreeSet<String>,
     policies: Vec<PolicyName>,
-    strategies: Vec<String>,
+    strategies: BTreeSet<String>,
     connections: BTreeSet<String>,
     /// Keys with the values that are asked for.
     pub(crate) labels: Vec<(String, Vec<String>)>,
@@ -86,7 +86,7 @@ impl Conditions {
             owners: given(FacetName::Owner).iter().map(|text| owner(text)).collect::<Result<_, _>>()?,
             teams: given(FacetName::Team).into_iter().collect(),
             policies: given(FacetName::Policy).into_iter().map(PolicyName).collect(),
-            strategies: given(FacetName::Strategy),
+            strategies: given(FacetName::Strategy).into_iter().collect(),
             connections: given(FacetName::Connection).into_iter().collect(),
             labels,
             words,
@@ -136,18 +136,6 @@ impl Conditions {
     /// The conditions in a form that is quick to compare with many rows.
     pub(crate) fn over<'a>(&'a self, rows: &'a Rows, state: &'a State) -> Matcher<'a> {
         let families: Vec<Fails> = rows.families.iter().map(|family| self.of_family(family)).collect();
-        let table = |facet, holds: bool| if holds { 0 } else { bit(facet) };
-        let states =
-            ListState::ALL.map(|one| table(FacetName::State, self.states.is_empty() || self.states.contains(&one)));
-        let phases =
-            Phase::ALL.map(|phase| table(FacetName::Phase, self.phases.is_empty() || self.phases.contains(&phase)));
-        let codes =
-            Code::ALL.iter().map(|code| table(FacetName::Code, self.codes.is_empty() || self.codes.contains(code)));
-        let nodes =
-            rows.nodes.iter().map(|node| table(FacetName::Owner, self.owners.is_empty() || self.owners.contains(node)));
-        let strategies = rows.strategies.iter();
-        let strategies = strategies
-            .map(|name| table(FacetName::Strategy, self.strategies.is_empty() || self.strategies.contains(name)));
         let in_family = |word: &Search| rows.families.iter().map(|family| word.finds_lowercase(&family.text)).collect();
         let in_code = |word: &Search| Code::ALL.iter().map(|code| word.finds(code.as_str())).collect();
         let words =
@@ -162,11 +150,6 @@ impl Conditions {
                 .filter(|one| awaits(&self.rights, one))
                 .map(|one| one.id)
                 .collect(),
-            states,
-            phases,
-            codes: codes.collect(),
-            nodes: nodes.collect(),
-            strategies: strategies.collect(),
             words: words.collect(),
             lowered: String::new(),
         }
@@ -189,11 +172,6 @@ pub(crate) struct Matcher<'a> {
     pub(crate) families: Vec<Fails>,
     /// The plans that wait for the caller's teams, whose policies may be of other teams.
     awaiting: BTreeSet<MigrationId>,
-    states: [Fails; ListState::ALL.len()],
-    phases: [Fails; Phase::ALL.len()],
-    codes: Vec<Fails>,
-    nodes: Vec<Fails>,
-    strategies: Vec<Fails>,
     words: Vec<Word<'a>>,
     /// Room for a problem's text in lower case.
     lowered: String,
@@ -202,26 +180,18 @@ pub(crate) struct Matcher<'a> {
 impl Matcher<'_> {
     /// What the row at `place` fails; none: it matches.
     pub(crate) fn fails(&mut self, place: usize, row: &Row) -> Fails {
-        let absent = |facet, asked: bool| if asked { bit(facet) } else { 0 };
         let conditions = self.conditions;
-        let mut fails =
-            self.families[row.family as usize] | self.states[row.state as usize] | self.phases[row.phase as usize];
+        let mut fails = self.families[row.family as usize];
         if self.awaiting.contains(&row.id) {
             fails &= !OUT;
         }
-        if row.stage.is_none_or(|stage| !conditions.stages.contains(&stage)) {
-            fails |= absent(FacetName::Stage, !conditions.stages.is_empty());
-        }
-        fails |= match row.code {
-            Some(code) => self.codes[code as usize],
-            None => absent(FacetName::Code, !conditions.codes.is_empty()),
-        };
-        fails |= match row.strategy {
-            Some(strategy) => self.strategies[usize::from(strategy)],
-            None => absent(FacetName::Strategy, !conditions.strategies.is_empty()),
-        };
-        let node = self.nodes.get(usize::from(row.node)).copied();
-        fails |= node.unwrap_or_else(|| absent(FacetName::Owner, !conditions.owners.is_empty()));
+        let strategy = row.strategy.and_then(|place| self.rows.strategies.get(usize::from(place)));
+        fails |= unmet(FacetName::State, &conditions.states, Some(&row.state))
+            | unmet(FacetName::Phase, &conditions.phases, Some(&row.phase))
+            | unmet(FacetName::Stage, &conditions.stages, row.stage.as_ref())
+            | unmet(FacetName::Code, &conditions.codes, row.code.as_ref())
+            | unmet(FacetName::Strategy, &conditions.strategies, strategy)
+            | unmet(FacetName::Owner, &conditions.owners, self.rows.nodes.get(usize::from(row.node)));
         let out = row.superseded && !conditions.superseded
             || conditions.only_consumers_moved && !row.have_consumers_moved
             || conditions.only_unmoved_writers && !row.has_unmoved_writers
@@ -273,7 +243,12 @@ fn lower(problem: &Problem, text: &mut String) {
 }
 
 /// The values of a condition that has a closed list of them.
-fn known<T: Copy>(what: &str, given: Vec<String>, all: &[T], name: fn(T) -> &'static str) -> Result<Vec<T>, ApiError> {
+fn known<T: Copy + Ord>(
+    what: &str,
+    given: Vec<String>,
+    all: &[T],
+    name: fn(T) -> &'static str,
+) -> Result<BTreeSet<T>, ApiError> {
     let find = |text: &String| {
         let found = all.iter().copied().find(|one| name(*one).eq_ignore_ascii_case(text));
         found.ok_or_else(|| {
@@ -285,6 +260,11 @@ fn known<T: Copy>(what: &str, given: Vec<String>, all: &[T], name: fn(T) -> &'st
         })
     };
     given.iter().map(find).collect()
+}
+
+/// The facet's bit, unless the filter asks nothing of the facet, or asks for the row's value.
+fn unmet<T: Ord>(facet: FacetName, asked: &BTreeSet<T>, value: Option<&T>) -> Fails {
+    if asked.is_empty() || value.is_some_and(|value| asked.contains(value)) { 0 } else { bit(facet) }
 }
 
 fn owner(text: &str) -> Result<NodeId, ApiError> {

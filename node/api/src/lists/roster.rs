@@ -11,7 +11,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State};
-use skein_model::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName};
+use skein_model::ids::{ConnectionName, MigrationId, NodeId, PolicyName};
 use skein_model::problem::Code;
 use skein_protocol::api::ListState;
 use skein_protocol::judgement::Judge;
@@ -67,7 +67,6 @@ pub(crate) struct Family {
     pub(crate) labels: Vec<(String, String)>,
     /// Names of policy and team, and labels, in lower case.
     pub(crate) text: String,
-    generation: Generation,
 }
 
 /// What lists filter, count and sort by.
@@ -109,11 +108,12 @@ impl Rows {
         if !self.nodes.iter().eq(state.members().keys()) {
             self.nodes = state.members().keys().copied().collect();
         }
-        let Self { families, nodes, strategies, rows, valid_until, .. } = self;
+        let Self { nodes, strategies, rows, valid_until, .. } = self;
         let judge = Judge::new(state, now);
         *valid_until = u64::MAX;
         for (row, migration) in rows.iter_mut().zip(state.migrations().values()) {
-            row.update(migration, families, nodes, strategies);
+            row.update(migration, nodes, strategies);
+            row.superseded = state.is_superseded(migration);
             row.rows = TableRows::of(state, migration).count().or(row.rows);
             row.code = crate::rows::listed_code(state, migration);
             let judged = judge.table(migration);
@@ -206,7 +206,6 @@ impl Family {
             connections: [source, target.clone()],
             labels,
             text: text.to_lowercase(),
-            generation: record.map(|record| record.generation).unwrap_or_default(),
         }
     }
 }
@@ -234,9 +233,7 @@ impl Row {
         }
     }
 
-    fn update(&mut self, migration: &Migration, families: &[Family], nodes: &[NodeId], strategies: &mut Vec<String>) {
-        let ended = migration.phase.is_abandoned();
-        self.superseded = ended && migration.stands_for < families[self.family as usize].generation;
+    fn update(&mut self, migration: &Migration, nodes: &[NodeId], strategies: &mut Vec<String>) {
         self.phase = migration.phase;
         self.changed_at = migration.changed_at;
         if nodes.get(usize::from(self.node)) != Some(&migration.owner) {
