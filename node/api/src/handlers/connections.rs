@@ -64,23 +64,17 @@ pub(crate) async fn tables(
         let table = &tables[tables.binary_search_by(|table| table.name.cmp(name)).ok()?];
         Some(TableSize { bytes: table.bytes, status: table.status })
     };
-    let mut page = Page { items: Vec::new(), total: 0, next: None };
-    for name in wanted {
-        page.total += 1;
-        if after.as_ref().is_some_and(|after| name <= after) {
-            continue;
-        }
-        if page.items.len() < limit {
-            page.items.push(SourceTable {
-                name: name.clone(),
-                policies: migrated.get(name).cloned().unwrap_or_default(),
-                assessed: assessed(name),
-            });
-        } else if page.next.is_none() {
-            page.next = page.items.last().map(|last: &SourceTable| paging::cursor(&last.name.to_string()));
-        }
-    }
-    Ok(Json(page))
+    Ok(Json(paging::page(
+        &Vec::from_iter(wanted),
+        limit,
+        |name| Some(*name) <= after.as_ref(),
+        ToString::to_string,
+        |&name| SourceTable {
+            name: name.clone(),
+            policies: migrated.get(name).cloned().unwrap_or_default(),
+            assessed: assessed(name),
+        },
+    )))
 }
 
 /// Checks a connection on every node.
@@ -162,19 +156,15 @@ pub(super) async fn whole_listing(api: &Api, connection: &ConnectionName) -> Res
     core.require_connection(connection).await?;
     check_connection(&core.config, connection, "source", &SOURCE_KINDS)?;
     let now = core.monotonic();
-    {
-        let known = api.listings.0.lock();
-        if let Some((_, listing)) = known.get(connection).filter(|(at, _)| now < *at + FRESH) {
-            return Ok(listing.clone());
-        }
+    if let Some((_, listing)) = api.listings.0.lock().get(connection).filter(|(at, _)| now < *at + FRESH) {
+        return Ok(listing.clone());
     }
     let request = SelectRequest::readable(connection.clone());
     let mut all = core.act(|plane| plane.select(request)).await.map_err(|failure| failure.problem)?;
     all.sort();
     all.dedup();
     let listing = Arc::new(all);
-    let mut known = api.listings.0.lock();
-    known.insert(connection.clone(), (now, listing.clone()));
+    api.listings.0.lock().insert(connection.clone(), (now, listing.clone()));
     Ok(listing)
 }
 

@@ -167,19 +167,13 @@ pub fn page(core: &Core, rights: &Rights, filter: PolicyFilter) -> Result<Page<P
             && (search.finds(&policy.name.0) || search.finds(&policy.owner))
     };
     Ok(core.ledger.read(|state| {
-        let mut page = Page { items: Vec::new(), total: 0, next: None };
-        for record in state.policies().values().filter(wanted) {
-            page.total += 1;
-            if after.as_ref().is_some_and(|after| record.policy.name <= *after) {
-                continue;
-            }
-            if page.items.len() < limit {
-                page.items.push(policy_row(state, record));
-            } else if page.next.is_none() {
-                page.next = page.items.last().map(|last: &PolicyRow| paging::cursor(&last.name.0));
-            }
-        }
-        page
+        paging::page(
+            &Vec::from_iter(state.policies().values().filter(wanted)),
+            limit,
+            |record| Some(&record.policy.name) <= after.as_ref(),
+            |record| record.policy.name.0.clone(),
+            |record| policy_row(state, record),
+        )
     }))
 }
 

@@ -73,14 +73,13 @@ impl InPhase {
 
     /// The page that is wanted, each item in the form that `row` gives it.
     pub fn page<R>(&self, state: &State, row: impl Fn(&Migration) -> R) -> Page<R> {
-        let all = self.all(state);
-        let passed = self.after.as_ref().map_or(0, |(dataset, generation, id)| {
-            all.partition_point(|migration| key(migration) <= (dataset, *generation, *id))
-        });
-        let rest = &all[passed..];
-        let items = &rest[..rest.len().min(self.limit)];
-        let next = items.last().filter(|_| items.len() < rest.len()).map(|last| cursor(last));
-        Page { items: items.iter().map(|migration| row(migration)).collect(), total: all.len() as u64, next }
+        paging::page(
+            &self.all(state),
+            self.limit,
+            |one| self.after.as_ref().is_some_and(|(dataset, generation, id)| key(one) <= (dataset, *generation, *id)),
+            |one| format!("{}\n{}\n{}", one.generation, one.id, one.dataset),
+            |one| row(one),
+        )
     }
 
     /// Whether the filter selects a migration, whatever its phase.
@@ -106,10 +105,6 @@ fn names(migration: &Migration, word: &Search) -> bool {
 fn code(text: &str) -> Result<Code, ApiError> {
     let known = Code::ALL.iter().copied().find(|code| code.as_str().eq_ignore_ascii_case(text));
     known.ok_or_else(|| paging::wrong("code", format!("{text:?} is not a code"), "`skein docs errors` lists the codes"))
-}
-
-fn cursor(migration: &Migration) -> String {
-    paging::cursor(&format!("{}\n{}\n{}", migration.generation, migration.id, migration.dataset))
 }
 
 fn place(plain: &str) -> Option<Place> {

@@ -2,7 +2,7 @@
 //!
 //! A cursor is a place in the list's order, so a page stays right while items come and go.
 
-use skein_protocol::api::{DEFAULT_PAGE, MAX_PAGE, split_values};
+use skein_protocol::api::{DEFAULT_PAGE, MAX_PAGE, Page, split_values};
 
 use crate::error::ApiError;
 
@@ -49,7 +49,7 @@ pub(crate) fn cursor(place: &str) -> String {
 /// The place that a cursor names, as `read` understands it.
 pub(crate) fn place<T>(cursor: Option<&str>, read: impl FnOnce(&str) -> Option<T>) -> Result<Option<T>, ApiError> {
     let Some(cursor) = cursor else { return Ok(None) };
-    let place = plain(cursor).and_then(|plain| read(&plain));
+    let place = hex::decode(cursor).ok().and_then(|bytes| read(std::str::from_utf8(&bytes).ok()?));
     place.ok_or_else(foreign).map(Some)
 }
 
@@ -58,6 +58,15 @@ pub(crate) fn foreign() -> ApiError {
     wrong("cursor", "it does not belong to this list".to_owned(), "take `next` of the last page")
 }
 
-fn plain(cursor: &str) -> Option<String> {
-    String::from_utf8(hex::decode(cursor).ok()?).ok()
+/// One page of a sorted list. `is_passed` holds for the items of earlier pages, and `place` gives the text of an item's cursor.
+pub(crate) fn page<T, R>(
+    all: &[T],
+    limit: usize,
+    is_passed: impl Fn(&T) -> bool,
+    place: impl Fn(&T) -> String,
+    row: impl Fn(&T) -> R,
+) -> Page<R> {
+    let rest = &all[all.partition_point(is_passed)..];
+    let next = (rest.len() > limit).then(|| cursor(&place(&rest[limit - 1])));
+    Page { items: rest.iter().take(limit).map(row).collect(), total: all.len() as u64, next }
 }

@@ -116,16 +116,14 @@ pub(crate) async fn list(
     let after = paging::place(filter.cursor.as_deref(), place)?;
     let mut page = api.core.ledger.read(|state| {
         let all = waiting(state, &caller, &filter)?;
-        let total = all.iter().map(|waiting| waiting.plans.len() as u64).sum();
         let plans = all.iter().flat_map(|waiting| waiting.plans.iter().map(move |plan| (waiting, plan)));
-        let place = |migration: &Migration| (migration.policy.clone(), migration.dataset.clone());
-        let mut rest = plans.filter(|(_, plan)| after.as_ref().is_none_or(|after| place(plan.0) > *after));
-        let items: Vec<ApprovalRow> =
-            rest.by_ref().take(limit).map(|(waiting, plan)| row(state, &caller, waiting, plan)).collect();
-        let more = rest.next().is_some();
-        let last = items.last().filter(|_| more).map(|last| &last.row);
-        let next = last.map(|last| paging::cursor(&format!("{}\n{}", last.policy, last.dataset)));
-        Ok::<_, ApiError>(Page { items, total, next })
+        Ok::<_, ApiError>(paging::page(
+            &Vec::from_iter(plans),
+            limit,
+            |(_, (one, _))| Some((one.policy.clone(), one.dataset.clone())) <= after,
+            |(_, (one, _))| format!("{}\n{}", one.policy, one.dataset),
+            |(waiting, plan)| row(state, &caller, waiting, plan),
+        ))
     })?;
     for waiting in &mut page.items {
         diffs::annotate(&api, waiting).await;
