@@ -39,21 +39,14 @@ type Asked = (MigrationId, Hash256, Option<Seen>);
 
 /// Does what is asked with migrations that the caller sees.
 pub async fn act_on(api: &Api, caller: &Caller, request: ActionRequest) -> Result<ActionAnswer, ApiError> {
-    let named = request.migrations.into_iter().map(|id| (id, Hash256::default(), None));
-    let asked = named.chain(request.seen.into_iter().map(seen)).collect();
-    let may = |record: &PolicyRecord, _: &Migration| {
-        caller.rights_in(&record.policy.owner, Permission::Operate, "the action").map(drop)
-    };
-    let (asked, refused) = choose(api, caller, asked, may).await?;
-    let entry = Entry::Requested {
-        migrations: asked.iter().map(|(id, ..)| *id).collect(),
-        request: request.action.into(),
-        reason: reason(&request.reason)?,
-    };
-    let answer = carry_out(api, caller, entry, &asked, refused).await?;
+    let (migrations, refused) = operable(api, caller, request.migrations, request.seen, "the action").await?;
+    let reason = reason(&request.reason)?;
+    let entry = Entry::Requested { migrations: migrations.clone(), request: request.action.into(), reason };
+    let mut answer = ActionAnswer { refused, ..ActionAnswer::default() };
+    answer.add(propose(api, caller, entry, &migrations).await?);
     let (now, millis) = (api.core.now(), api.core.config.tombstone_millis);
     let empty_until = api.core.ledger.read(|state| {
-        let acted_on = asked.iter().filter_map(|(id, ..)| state.migration(*id));
+        let acted_on = migrations.iter().filter_map(|id| state.migration(*id));
         acted_on.filter_map(|migration| empty_until(migration, now, millis)).max()
     });
     Ok(ActionAnswer { empty_until, ..answer })
@@ -82,12 +75,27 @@ pub(super) async fn operate(
     what: &str,
     entry: impl FnOnce(Vec<MigrationId>) -> Entry,
 ) -> Result<ActionAnswer, ApiError> {
-    let asked = migrations.into_iter().map(|id| (id, Hash256::default(), None)).collect();
+    let (migrations, refused) = operable(api, caller, migrations, Vec::new(), what).await?;
+    let mut answer = ActionAnswer { refused, ..ActionAnswer::default() };
+    answer.add(propose(api, caller, entry(migrations.clone()), &migrations).await?);
+    Ok(answer)
+}
+
+/// Divides migrations into those that the caller may operate, and refusals of the others.
+async fn operable(
+    api: &Api,
+    caller: &Caller,
+    named: Vec<MigrationId>,
+    looked_at: Vec<Seen>,
+    what: &str,
+) -> Result<(Vec<MigrationId>, Vec<RefusedAction>), ApiError> {
+    let named = named.into_iter().map(|id| (id, Hash256::default(), None));
+    let asked = named.chain(looked_at.into_iter().map(seen)).collect();
     let may = |record: &PolicyRecord, _: &Migration| {
         caller.rights_in(&record.policy.owner, Permission::Operate, what).map(drop)
     };
     let (asked, refused) = choose(api, caller, asked, may).await?;
-    carry_out(api, caller, entry(asked.iter().map(|(id, ..)| *id).collect()), &asked, refused).await
+    Ok((asked.iter().map(|(id, ..)| *id).collect(), refused))
 }
 
 pub(crate) async fn decide(
@@ -138,7 +146,6 @@ async fn decide_plans(api: &Api, caller: &Caller, request: DecisionRequest) -> R
         Ok(())
     };
     let (asked, refused) = choose(api, caller, asked, may).await?;
-    refused.iter().for_each(|one| crate::refusals::note(&one.problem));
     let mut by_teams: BTreeMap<Vec<String>, Vec<Asked>> = BTreeMap::new();
     for one in asked {
         by_teams.entry(deciding.get(&one.0).cloned().unwrap_or_default()).or_default().push(one);
@@ -153,7 +160,8 @@ async fn decide_plans(api: &Api, caller: &Caller, request: DecisionRequest) -> R
         } else {
             Entry::Rejected { items, reason, teams }
         };
-        answer.add(carry_out(api, caller, entry, &asked, Vec::new()).await?);
+        let migrations: Vec<MigrationId> = asked.iter().map(|(id, ..)| *id).collect();
+        answer.add(propose(api, caller, entry, &migrations).await?);
         api.core.ledger.read(|state| {
             for (id, plan, _) in &asked {
                 if let Some(table) = state.migration(*id).filter(|table| table.phase == Phase::Approval)
@@ -190,7 +198,9 @@ async fn choose(
         seen.map_or(Ok(()), |seen| seen.check(migration))?;
         may(record, migration)
     };
-    Ok(api.core.ledger.read(|state| sort_out(state, &caller.rights, asked, |(id, ..)| *id, check)))
+    let (asked, refused) = api.core.ledger.read(|state| sort_out(state, &caller.rights, asked, |(id, ..)| *id, check));
+    refused.iter().for_each(|one| crate::refusals::note(&one.problem));
+    Ok((asked, refused))
 }
 
 /// What policies want of approvals: each document is read once, however many migrations it has.
@@ -244,24 +254,15 @@ pub(super) fn deciding_teams(
     Ok(teams)
 }
 
-/// Records what is allowed, and tells of what was refused here or by the ledger. `entry` names the migrations of `asked`.
-async fn carry_out(
+/// Records an entry that names `migrations`, and reports those that the ledger refuses. Without migrations, it records nothing.
+pub(super) async fn propose(
     api: &Api,
     caller: &Caller,
     entry: Entry,
-    asked: &[Asked],
-    mut refused: Vec<RefusedAction>,
+    migrations: &[MigrationId],
 ) -> Result<ActionAnswer, ApiError> {
-    refused.iter().for_each(|one| crate::refusals::note(&one.problem));
-    let Some((first, ..)) = asked.first() else { return Ok(ActionAnswer { refused, ..ActionAnswer::default() }) };
-    let (_, answer) = api.core.ledger.propose(entry, &caller.name).await?;
-    let answer = answered(api, answer, asked.len(), *first);
-    refused.extend(answer.refused);
-    Ok(ActionAnswer { done: answer.done, refused, ..ActionAnswer::default() })
-}
-
-pub(crate) fn answered(api: &Api, answer: Answer, asked: usize, first: MigrationId) -> ActionAnswer {
-    let refused = match answer {
+    let Some(&first) = migrations.first() else { return Ok(ActionAnswer::default()) };
+    let refused = match api.core.ledger.propose(entry, &caller.name).await?.1 {
         Answer::Partly(refused) => refused,
         // The ledger refuses a whole entry only when it names one migration.
         Answer::Refused(problem) => vec![(first, problem)],
@@ -275,6 +276,6 @@ pub(crate) fn answered(api: &Api, answer: Answer, asked: usize, first: Migration
         refused.into_iter().map(explain).collect()
     });
     refused.iter().for_each(|one| crate::refusals::note(&one.problem));
-    let done = u32::try_from(asked.saturating_sub(refused.len())).unwrap_or(u32::MAX);
-    ActionAnswer { done, refused, ..ActionAnswer::default() }
+    let done = u32::try_from(migrations.len().saturating_sub(refused.len())).unwrap_or(u32::MAX);
+    Ok(ActionAnswer { done, refused, ..ActionAnswer::default() })
 }

@@ -69,32 +69,20 @@ pub fn effect_of(api: &Api, caller: &Caller, action: Verb, ids: &[MigrationId]) 
     })
 }
 
+/// Previews an action. `is_named` is false if a filter has chosen the migrations.
 fn examine(api: &Api, caller: &Caller, action: Verb, ids: &[MigrationId], is_named: bool) -> Preview {
     let now = api.core.now();
-    api.core.ledger.read(|state| Examination { state, caller, action, is_named, now, rules: Rules::default() }.of(ids))
-}
-
-/// Looks at migrations with an action in mind.
-struct Examination<'a> {
-    state: &'a LedgerState,
-    caller: &'a Caller,
-    action: Verb,
-    /// False if a filter has chosen the migrations.
-    is_named: bool,
-    now: u64,
-    rules: Rules,
-}
-
-impl Examination<'_> {
-    fn of(mut self, ids: &[MigrationId]) -> Preview {
-        let fits = |phase: &Phase| match self.action.action() {
-            _ if self.action == Verb::Replay => *phase == Phase::Quarantined,
+    let allows = if is_named { allows } else { allows_unnamed };
+    let mut rules = Rules::default();
+    api.core.ledger.read(|state| {
+        let fits = |phase: &Phase| match action.action() {
+            _ if action == Verb::Replay => *phase == Phase::Quarantined,
             Some(action) => Request::from(action).fits(*phase),
-            None if self.action.permission() == Permission::Decide => *phase == Phase::Approval,
+            None if action.permission() == Permission::Decide => *phase == Phase::Approval,
             None => *phase == Phase::Committed,
         };
         let mut preview = Preview {
-            action: self.action,
+            action,
             effect: String::new(),
             allowed_phases: Phase::ALL.into_iter().filter(fits).collect(),
             seen: Vec::with_capacity(ids.len()),
@@ -108,29 +96,29 @@ impl Examination<'_> {
         let mut refused = BTreeMap::new();
         let mut affected = Vec::new();
         for id in ids {
-            let policies = self.state.policies();
-            let rights = &self.caller.rights;
             let is_seen = |&(migration, record): &(&Migration, &PolicyRecord)| {
-                sees_policy(rights, record) || awaits(rights, migration)
+                sees_policy(&caller.rights, record) || awaits(&caller.rights, migration)
             };
-            let found = self.state.migration(*id).and_then(|found| Some((found, policies.get(&found.policy)?)));
+            let found = state.migration(*id).and_then(|found| Some((found, state.record_of(found)?)));
             let Some((migration, record)) = found.filter(is_seen) else {
                 let problem =
                     Problem::new(Code::NotFound, "a migration", "no migration has this id", "list the migrations");
                 refuse(&mut refused, problem, None);
                 continue;
             };
-            if let Err(problem) = self.check(record, migration) {
+            if let Err(problem) = check(state, caller, action, &mut rules, record, migration)
+                .and_then(|()| allows(state, migration, action, now))
+            {
                 refuse(&mut refused, problem, Some(migration));
                 continue;
             }
-            if self.action == Verb::Resume
+            if action == Verb::Resume
                 && let Some(missing_rows) = MissingRows::of(migration)
             {
                 preview.still_missing.push(IncompleteTable { dataset: migration.dataset.clone(), missing_rows });
             }
             affected.push(migration);
-            preview.seen.push(Seen::of(migration, self.action));
+            preview.seen.push(Seen::of(migration, action));
             *preview.phases.entry(migration.phase).or_default() += 1;
             *preview.policies.entry(migration.policy.clone()).or_default() += 1;
             preview.bytes += migration.plan.as_ref().map_or(0, |plan| plan.bytes);
@@ -138,28 +126,29 @@ impl Examination<'_> {
                 preview.datasets.push(migration.dataset.clone());
             }
         }
-        preview.effect = effect(self.state, self.action, &affected);
+        preview.effect = effect(state, action, &affected);
         preview.refused = refused.into_values().collect();
         preview.refused.sort_by_key(|refusals| std::cmp::Reverse(refusals.count));
         preview
-    }
+    })
+}
 
-    fn check(&mut self, record: &PolicyRecord, migration: &Migration) -> Result<(), Problem> {
-        let (state, caller) = (self.state, self.caller);
-        match self.action {
-            Verb::Approve => {
-                let refusal = super::approvals::refusal(state, caller, (record, self.rules.of(record)?), migration);
-                refusal.map_or(Ok(()), |refusal| Err(migration.explain(refusal)))?;
-            }
-            Verb::Reject => {
-                super::actions::deciding_teams(caller, record, self.rules.of(record)?, migration, false)?;
-            }
-            action => {
-                caller.rights_in(&record.policy.owner, action.permission(), action.as_str())?;
-            }
+/// Checks the caller's right to the action.
+fn check(
+    state: &LedgerState,
+    caller: &Caller,
+    action: Verb,
+    rules: &mut Rules,
+    record: &PolicyRecord,
+    migration: &Migration,
+) -> Result<(), Problem> {
+    match action {
+        Verb::Approve => {
+            let refusal = super::approvals::refusal(state, caller, (record, rules.of(record)?), migration);
+            refusal.map_or(Ok(()), |refusal| Err(migration.explain(refusal)))
         }
-        let allows = if self.is_named { allows } else { allows_unnamed };
-        allows(state, migration, self.action, self.now)
+        Verb::Reject => super::actions::deciding_teams(caller, record, rules.of(record)?, migration, false).map(drop),
+        _ => caller.rights_in(&record.policy.owner, action.permission(), action.as_str()).map(drop),
     }
 }
 

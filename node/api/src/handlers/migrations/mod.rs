@@ -143,25 +143,25 @@ pub fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash2
 
 /// The migration that is called `name`: by its id, or by its dataset or target, if that is one alone.
 pub fn find(state: &LedgerState, rights: &Rights, name: &str) -> Result<MigrationId, ApiError> {
-    find_among(state, rights, name, |migration| !state.is_superseded(migration))
+    Ok(named(state, rights, name)?.id)
 }
 
 /// The migration that [`find`] finds.
 pub fn named<'a>(state: &'a LedgerState, rights: &Rights, name: &str) -> Result<&'a Migration, ApiError> {
-    state.migration(find(state, rights, name)?).ok_or_else(|| none(name))
+    find_among(state, rights, name, |migration| !state.is_superseded(migration))
 }
 
-/// Like [`find`], among some migrations; an id names any.
-pub(crate) fn find_among(
-    state: &LedgerState,
+/// Like [`named`], among some migrations; an id names any.
+pub(crate) fn find_among<'a>(
+    state: &'a LedgerState,
     rights: &Rights,
     name: &str,
     is_among: impl Fn(&Migration) -> bool,
-) -> Result<MigrationId, ApiError> {
+) -> Result<&'a Migration, ApiError> {
     if let Ok(id) = name.parse::<MigrationId>() {
         let found =
             state.migration(id).filter(|migration| sees(state, rights, migration) || reviews(rights, migration));
-        return found.map(|migration| migration.id).ok_or_else(|| none(name));
+        return found.ok_or_else(|| none(name));
     }
     let Ok(table) = name.parse::<TableName>() else {
         let why = "it is neither an id nor database.table";
@@ -188,7 +188,7 @@ pub(crate) fn find_among(
         .filter(|one| !(has_successor && is_given_up(one)));
     match (named.as_slice(), meant.next(), meant.next()) {
         ([], ..) => Err(none(name)),
-        ([one], ..) | (_, Some(one), None) => Ok(one.id),
+        ([one], ..) | (_, Some(one), None) => Ok(*one),
         _ => {
             let line = |one: &&Migration| format!("{} (policy {}, {})", one.id, one.policy, one.phase);
             let listed: Vec<String> = named.iter().map(line).collect();

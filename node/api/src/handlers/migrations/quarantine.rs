@@ -15,7 +15,7 @@ use skein_protocol::api::{
     RefusedAction, SHOWN_BATCHES, SHOWN_HISTORY,
 };
 
-use super::actions::{MAX_ITEMS, answered};
+use super::actions::{MAX_ITEMS, propose};
 use super::find_among;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
@@ -74,11 +74,12 @@ pub fn by_cause<'a>(state: &'a LedgerState, wanted: &InPhase) -> Vec<(CauseRow, 
 
 pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<QuarantineRow> {
     api.core.ledger.read(|state| {
-        let none = || ApiError::not_found(format!("{name} in quarantine"), "list them: skein quarantine list");
-        let id = find_among(state, &caller.rights, &name, |migration| migration.phase == Phase::Quarantined)
-            .map_err(|error| if error.status == axum::http::StatusCode::NOT_FOUND { none() } else { error })?;
-        let found = state.migration(id).filter(|migration| migration.phase == Phase::Quarantined);
-        found.map(|migration| Json(row(state, migration))).ok_or_else(none)
+        let is_quarantined = |migration: &Migration| migration.phase == Phase::Quarantined;
+        match find_among(state, &caller.rights, &name, is_quarantined) {
+            Ok(migration) if is_quarantined(migration) => Ok(Json(row(state, migration))),
+            Err(error) if error.status != axum::http::StatusCode::NOT_FOUND => Err(error),
+            _ => Err(ApiError::not_found(format!("{name} in quarantine"), "list them: skein quarantine list")),
+        }
     })
 }
 
@@ -104,16 +105,13 @@ pub async fn act_on(
     request: Request,
 ) -> Result<ActionAnswer, ApiError> {
     let reason = reason(&asked.reason)?;
-    let (chosen, mut refused) = choose(api, &caller.rights_for(Permission::Operate), asked)?;
-    let mut done = 0;
+    let (chosen, refused) = choose(api, &caller.rights_for(Permission::Operate), asked)?;
+    let mut answer = ActionAnswer { refused, ..ActionAnswer::default() };
     for part in chosen.chunks(MAX_ITEMS) {
         let entry = Entry::Requested { migrations: part.to_vec(), request, reason: reason.clone() };
-        let (_, answer) = api.core.ledger.propose(entry, &caller.name).await?;
-        let answer = answered(api, answer, part.len(), part[0]);
-        done += answer.done;
-        refused.extend(answer.refused);
+        answer.add(propose(api, caller, entry, part).await?);
     }
-    Ok(ActionAnswer { done, refused, ..ActionAnswer::default() })
+    Ok(answer)
 }
 
 /// What is asked for, without what is not in quarantine: other phases allow some of it too, but nobody meant that.
