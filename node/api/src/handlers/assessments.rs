@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::Path;
-use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
@@ -370,6 +369,5 @@ pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> R
 }
 
 pub(crate) async fn table(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
-    Ok(([(header::CONTENT_TYPE, "text/csv; charset=utf-8; header=present")], csv(&*result(&api, &caller, &name)?)?)
-        .into_response())
+    csv(&*result(&api, &caller, &name)?).map(reports::csv_response)
 }

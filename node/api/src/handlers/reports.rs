@@ -40,7 +40,11 @@ pub async fn show(Call(api, caller): Call, Params(query): Params<ReportQuery>) -
 pub async fn table(Call(api, caller): Call, Params(query): Params<ReportQuery>) -> Result<Response, ApiError> {
     // No line has anything of the documents.
     let summary = of(&api.core, &caller.rights, &ReportQuery { details: Some(false), ..query }).await?;
-    Ok(([(header::CONTENT_TYPE, "text/csv; charset=utf-8; header=present")], csv(&summary.datasets)?).into_response())
+    csv(&summary.datasets).map(csv_response)
+}
+
+pub(super) fn csv_response(text: String) -> Response {
+    ([(header::CONTENT_TYPE, "text/csv; charset=utf-8; header=present")], text).into_response()
 }
 
 /// The time in the parameter `name`. A form sends an empty one for none.
@@ -147,14 +151,15 @@ pub(super) fn write_csv<const N: usize>(
     columns: impl Iterator<Item = &'static str>,
     lines: impl Iterator<Item = [String; N]>,
 ) -> Result<String, ApiError> {
-    let failed = |why: String| ApiError::from(Problem::bug("the table", why));
-    let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
-    writer.write_record(columns).map_err(|error| failed(error.to_string()))?;
-    for line in lines {
-        writer.write_record(line).map_err(|error| failed(error.to_string()))?;
-    }
-    let bytes = writer.into_inner().map_err(|error| failed(error.to_string()))?;
-    String::from_utf8(bytes).map_err(|error| failed(error.to_string()))
+    let write = || -> Result<String, Box<dyn std::error::Error>> {
+        let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
+        writer.write_record(columns)?;
+        for line in lines {
+            writer.write_record(line)?;
+        }
+        Ok(String::from_utf8(writer.into_inner()?)?)
+    };
+    write().map_err(|error| Problem::bug("the table", error.to_string()).into())
 }
 
 fn cells(line: &DatasetLine) -> [String; 24] {

@@ -43,29 +43,25 @@ pub(crate) struct Guard {
 }
 
 /// Lets a call pass whose token is known and allows it, and notes whose it is.
-pub(crate) async fn authorize(State(guard): State<Guard>, mut request: Request, next: Next) -> Response {
+pub(crate) async fn authorize(
+    State(guard): State<Guard>,
+    mut request: Request,
+    next: Next,
+) -> Result<Response, ApiError> {
     let api = &guard.api;
     let now = api.core.now();
-    let caller = api.core.ledger.read(|state| api.tokens.caller(request.headers(), &api.core.config, state, now));
-    let allowed = caller.and_then(|caller| {
-        refusals::note_caller(&caller.name, &caller.rights);
-        Ok(caller.authorized(guard.permission, guard.what)?)
-    });
-    match allowed {
-        Ok(caller) => {
-            // The nodes' own tokens still work on a stalled node, so that an operator can see what is wrong.
-            let is_revocable = caller.token.is_some() || caller.session.is_some();
-            if is_revocable && let Err(problem) = source::require_recent(&api.core).await {
-                return ApiError::from(problem).into_response();
-            }
-            if let Some(token) = caller.token.filter(|token| api.uses.is_news(*token, &api.core, now)) {
-                record_use(api.clone(), token);
-            }
-            request.extensions_mut().insert(caller);
-            next.run(request).await
-        }
-        Err(error) => error.into_response(),
+    let caller = api.core.ledger.read(|state| api.tokens.caller(request.headers(), &api.core.config, state, now))?;
+    refusals::note_caller(&caller.name, &caller.rights);
+    let caller = caller.authorized(guard.permission, guard.what)?;
+    // The nodes' own tokens still work on a stalled node, so that an operator can see what is wrong.
+    if caller.token.is_some() || caller.session.is_some() {
+        source::require_recent(&api.core).await?;
     }
+    if let Some(token) = caller.token.filter(|token| api.uses.is_news(*token, &api.core, now)) {
+        record_use(api.clone(), token);
+    }
+    request.extensions_mut().insert(caller);
+    Ok(next.run(request).await)
 }
 
 /// Records that a token was used. Nobody waits for it: a use that is not recorded now is recorded with a later one.
@@ -81,25 +77,21 @@ fn record_use(api: Arc<Api>, token: Hash256) {
 
 /// Says of every answer to a GET how current it is, and makes sure that it is where that is asked for
 /// (`?current=true`): the state that is read has at least the index that is said.
-pub(crate) async fn date(State(api): State<Arc<Api>>, mut request: Request, next: Next) -> Response {
+pub(crate) async fn date(State(api): State<Arc<Api>>, mut request: Request, next: Next) -> Result<Response, ApiError> {
     if request.method() != Method::GET {
-        return next.run(request).await;
+        return Ok(next.run(request).await);
     }
-    match take_current(request.uri()) {
-        Ok((uri, current)) => {
-            *request.uri_mut() = uri;
-            if current && let Err(problem) = source::read_current(&api.core).await {
-                return ApiError::from(problem).into_response();
-            }
-        }
-        Err(error) => return error.into_response(),
+    let (uri, current) = take_current(request.uri())?;
+    *request.uri_mut() = uri;
+    if current {
+        source::read_current(&api.core).await?;
     }
     let (index, age) = (api.core.ledger.read_at(|index, _| index), source::age_millis(&api.core));
     let mut response = next.run(request).await;
     let headers = response.headers_mut();
     headers.insert(APPLIED_INDEX_HEADER, HeaderValue::from(index));
     headers.insert(AGE_HEADER, HeaderValue::from(age));
-    response
+    Ok(response)
 }
 
 /// The address without the parameter that asks for a current answer, and whether it does. Handlers know nothing of it.

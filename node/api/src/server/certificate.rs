@@ -48,8 +48,7 @@ pub async fn entrance(core: &Arc<Core>) -> Result<(Acceptor, Option<Task>), PkiE
         ApiCertificate::Own => {
             let names = names(core)?;
             let files = core.env.files.clone();
-            let stored = core.env.blocking.call(move || pki::load_api(files.as_ref())).await;
-            let mut stored = stored.map_err(|error| PkiError::Making(error.to_string()))??;
+            let mut stored = blocking(core, move || pki::load_api(files.as_ref())).await?;
             let first = match stored.take_if(|stored| stored.is_valid(&names, core.env.clock.wall_millis())) {
                 Some(valid) => Some(valid),
                 None => sign_locally(core, &names).await?,
@@ -111,10 +110,10 @@ fn names(core: &Core) -> Result<ApiNames, PkiError> {
 
 /// A new certificate, or `None` if another node has to sign it.
 async fn sign_locally(core: &Arc<Core>, names: &ApiNames) -> Result<Option<ApiCredentials>, PkiError> {
-    let (core, names, now) = (core.clone(), names.clone(), core.env.clock.wall_millis());
+    let (shared, names, now) = (core.clone(), names.clone(), core.env.clock.wall_millis());
     let alone = core.fleet.peers.fabric().is_none();
-    let blocking = core.env.blocking.clone();
     let work = move || {
+        let core = shared;
         let (files, entropy) = (core.env.files.as_ref(), core.env.entropy.as_ref());
         let authority = match core.certificates.authority() {
             Some(authority) => authority,
@@ -127,25 +126,26 @@ async fn sign_locally(core: &Arc<Core>, names: &ApiNames) -> Result<Option<ApiCr
         let signed = authority.sign_api(&csr, &names, entropy, now)?;
         pki::install_api(files, &key, &signed, &names, now).map(Some)
     };
-    blocking.call(work).await.map_err(|error| PkiError::Making(error.to_string()))?
+    blocking(core, work).await
 }
 
 /// Has this node's certificate signed by one that has the authority's key.
 async fn from_others(core: &Arc<Core>, names: &ApiNames) -> Result<ApiCredentials, Problem> {
-    let failed =
-        |why: String| Problem::new(Code::AuthorityUnavailable, "the API's certificate", why, "look at the log");
-    let (key, csr) = core
-        .env
-        .blocking
-        .call(pki::api_request)
-        .await
-        .map_err(|error| failed(error.to_string()))?
-        .map_err(|error| failed(error.to_string()))?;
+    let (key, csr) = blocking(core, pki::api_request).await.map_err(unavailable)?;
     let signed = fleet::sign_api(core, csr, names).await?;
     let (env, names, now) = (core.env.clone(), names.clone(), core.env.clock.wall_millis());
-    let install = move || pki::install_api(env.files.as_ref(), &key, &signed, &names, now);
-    let installed = core.env.blocking.call(install).await.map_err(|error| failed(error.to_string()))?;
-    installed.map_err(|error| failed(error.to_string()))
+    blocking(core, move || pki::install_api(env.files.as_ref(), &key, &signed, &names, now)).await.map_err(unavailable)
+}
+
+async fn blocking<T: Send + 'static>(
+    core: &Core,
+    work: impl FnOnce() -> Result<T, PkiError> + Send + 'static,
+) -> Result<T, PkiError> {
+    core.env.blocking.call(work).await.map_err(|error| PkiError::Making(error.to_string()))?
+}
+
+fn unavailable(error: PkiError) -> Problem {
+    Problem::new(Code::AuthorityUnavailable, "the API's certificate", error.to_string(), "look at the log")
 }
 
 /// Renews the certificate in time, for as long as the node runs.
@@ -163,7 +163,7 @@ async fn keep_own(core: Arc<Core>, names: ApiNames, mut outdated: Option<ApiCred
         let renewed = match sign_locally(&core, &names).await {
             Ok(Some(made)) => Ok(made),
             Ok(None) => from_others(&core, &names).await,
-            Err(error) => Err(Problem::new(Code::AuthorityUnavailable, "the API's certificate", error.to_string(), "")),
+            Err(error) => Err(unavailable(error)),
         };
         match renewed {
             Ok(renewed) => {
@@ -201,7 +201,7 @@ async fn read_given(core: &Core, (certificate, key): (String, String)) -> Result
         let credentials = credentials.map_err(|why| PkiError::Given { path: certificate.clone(), why })?;
         Ok((bytes, credentials))
     };
-    core.env.blocking.call(read).await.map_err(|error| PkiError::Making(error.to_string()))?
+    blocking(core, read).await
 }
 
 /// Presents what somebody else puts into the files, for as long as the node runs.
