@@ -288,7 +288,6 @@ pub(crate) fn passed(
         .push("The policy lints, and its approval, connections, owner and selection are unchanged.".to_owned());
     for sample in samples {
         let (table, result) = (&sample.plan.source.dataset, &sample.result);
-        let unfit = |why: String| Problem::new(Code::RuleInapplicable, "the change", why, "correct the expression");
         let rules = &before.spec.schema_of(table);
         for edit in &change.edits {
             let columns = sample.columns();
@@ -307,7 +306,8 @@ pub(crate) fn passed(
         };
         for (column, is_always) in sample.nulled().into_iter().filter(|(column, _)| is_edited(column)) {
             if is_always {
-                return Err(unfit(format!("column {column} is null in every sampled row")));
+                let why = format!("column {column} is null in every sampled row");
+                return Err(Problem::new(Code::RuleInapplicable, "the change", why, "correct the expression"));
             }
             body.findings.push(format!("{table}: column {column} is null in some rows where the source has a value."));
             effects.extend(crate::values::find(sample.columns(), column).map(|_| ProposalEffect::Loses));

@@ -34,13 +34,12 @@ pub(crate) async fn anomalies(
         let replaced = replaced.collect();
         ScoredRun { scoring: record.evidence.anomalies, replaced, round: Some(record.number), is_held: false }
     }));
-    let first = migration.first_publication();
-    if let Some(intent) = first.map(|first| &first.intent).or(migration.intent.as_deref()) {
+    if let Some(intent) = migration.first_intent() {
         runs.push(validated(intent.evidence).await?);
     }
     // The plan only tells why nothing was scored, and can be large.
     let needs_plan = plan.is_none() && runs.iter().all(|run| run.scoring.is_none());
-    let loaded = match first.map(|first| &first.plan).or(migration.table_plan()).filter(|_| needs_plan) {
+    let loaded = match migration.first_plan().filter(|_| needs_plan) {
         Some(summary) => Some(core.document::<Plan>("the plan", summary.hash).await?),
         None => None,
     };

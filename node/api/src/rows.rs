@@ -151,12 +151,11 @@ pub fn batches(stages: &[Batches]) -> impl Iterator<Item = (BatchId, &BatchState
 }
 
 fn batch_row(id: BatchId, batch: &BatchState) -> BatchRow {
-    let (evidence, totals) = batch.done.map_or((None, None), |(blob, totals)| (Some(blob), Some(totals)));
-    let totals = totals.unwrap_or_default();
-    let state = match (evidence.is_some(), batch.running.is_some()) {
-        (true, _) => "done",
-        (false, true) => "running",
-        (false, false) => "waiting",
+    let totals = batch.done.map(|(_, totals)| totals).unwrap_or_default();
+    let state = match batch.done {
+        Some(_) => "done",
+        None if batch.running.is_some() => "running",
+        None => "waiting",
     };
     BatchRow {
         id: id.to_string(),
@@ -170,7 +169,7 @@ fn batch_row(id: BatchId, batch: &BatchState) -> BatchRow {
         rows_removed: totals.rows_removed,
         rows_out: totals.rows_out,
         bytes_out: totals.bytes_out,
-        evidence,
+        evidence: batch.done.map(|(blob, _)| blob),
     }
 }
 

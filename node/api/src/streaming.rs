@@ -261,9 +261,8 @@ impl OpenStream {
     /// How long nothing is looked at after this.
     fn pause(&self, news: bool) -> Duration {
         match self.wanted.tells {
-            StreamContent::Events => GATHERING,
             StreamContent::Changes if news => GLANCE.max(TURN * self.api.streams.open()),
-            StreamContent::Changes => GATHERING,
+            _ => GATHERING,
         }
     }
 

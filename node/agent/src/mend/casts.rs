@@ -12,7 +12,7 @@ use skein_policy::PolicyEdit;
 use super::rules::{Evidence, FEW_PERCENT, Fix};
 use super::shared;
 use crate::values::ambiguity::Ambiguity;
-use crate::values::{self, Reading, cast_of, find};
+use crate::values::{self, Reading, cast_of};
 use crate::verify::Sample;
 
 /// A source column whose cast refuses sampled rows.
@@ -27,11 +27,10 @@ pub(super) struct Failing<'a> {
 pub(super) fn failing(sample: &Sample) -> Vec<Failing<'_>> {
     let columns = sample.columns();
     let all = sample.plan.target.columns.iter().filter_map(|target| {
-        let source = find(columns, target.origin.source_column()?)?;
-        let at = columns.iter().position(|one| one.name == source.name)?;
+        let at = sample.position(target.origin.source_column()?)?;
         let rows = sample.offenders().filter(|row| row.failing_column.as_ref() == Some(&target.name));
         let values: Vec<&str> = rows.filter_map(|row| row.before[at].as_deref()).collect();
-        (!values.is_empty()).then_some(Failing { source, wanted: &target.data_type, values })
+        (!values.is_empty()).then_some(Failing { source: &columns[at], wanted: &target.data_type, values })
     });
     let mut all: Vec<Failing<'_>> = all.collect();
     all.sort_by_key(|one| std::cmp::Reverse(one.values.len()));
@@ -167,7 +166,7 @@ impl Evidence<'_> {
 
 fn by_partition(sample: &Sample, column: &SourceColumn, common: &Reading, wanted: &DataType) -> Option<Reading> {
     let columns = sample.columns();
-    let at = columns.iter().position(|one| one.name == column.name)?;
+    let at = sample.position(&column.name)?;
     let is_usable =
         |one: &SourceColumn| one.partition && one.name != column.name && !sample.plan.masking.hides(&one.name);
     columns.iter().enumerate().filter(|(_, one)| is_usable(one)).find_map(|(key, partition)| {

@@ -39,7 +39,12 @@ impl<'a> Rows<'a> {
     }
 
     fn distinct(&self, columns: &[usize]) -> usize {
-        self.0.iter().map(|row| key_of(row, columns)).collect::<BTreeSet<_>>().len()
+        self.0.iter().map(|row| key_of(row, columns)).unique().count()
+    }
+
+    /// The number of rows that differ in any column.
+    fn different(&self) -> usize {
+        self.0.iter().map(|row| &row.before).unique().count()
     }
 
     /// One or two candidates with which `key` has at least `wanted` values.
@@ -95,8 +100,7 @@ fn longer_key(rule: &KeepOne, sample: &Sample, key: &[usize], more: &[usize]) ->
         rule.key.join(", ")
     );
     let mut fix = Fix::new(PolicyEdit::ExtendKey { key: rule.key.clone(), with }, finding);
-    let all: Vec<usize> = (0..columns.len()).collect();
-    if !sample.has_all_rows() || longer < rows.distinct(&all) || !sample.plan.masking.is_empty() {
+    if !sample.has_all_rows() || longer < rows.different() || !sample.plan.masking.is_empty() {
         fix = fix.unless("keepOne still removes rows that share the longer key, even if they differ in other columns");
         fix.least_effect = Some(ProposalEffect::Loses);
     }
@@ -122,8 +126,7 @@ fn null_keys(
     let rows = Rows::of(sample);
     let nulls = Rows(rows.0.iter().copied().filter(has_null_key).collect());
     let repeated = nulls.0.len() - nulls.distinct(key);
-    let all: Vec<usize> = (0..columns.len()).collect();
-    let different = nulls.distinct(&all);
+    let different = nulls.different();
     if different == nulls.distinct(key) {
         return None;
     }
@@ -146,7 +149,7 @@ fn null_keys(
     );
     // A policy cannot have a column both in the key and in `orderBy`.
     let is_ordered = |at: usize| rule.order_by.iter().any(|term| same_name(&term.column, &columns[at].name));
-    let mut candidates: Vec<usize> = all.iter().copied().filter(|at| !key.contains(at) && !is_ordered(*at)).collect();
+    let mut candidates: Vec<usize> = (0..columns.len()).filter(|at| !key.contains(at) && !is_ordered(*at)).collect();
     candidates.sort_by_key(|at| !is_named_as_key(&columns[*at]));
     let Some(more) = nulls.completion(key, &candidates, different) else {
         let next = "to keep these rows, add the columns in which they differ to the key, and take those out of orderBy"
@@ -186,10 +189,9 @@ fn examine_rule(rule: &KeepOne, sample: &Sample, removed: RemovedRows, mut toler
         };
     }
 
-    let all: Vec<usize> = (0..columns.len()).collect();
-    let different = rows.distinct(&all);
+    let different = rows.different();
     let differing: Vec<usize> =
-        all.into_iter().filter(|at| rows.distinct(&[&key[..], &[*at]].concat()) > keys).collect();
+        (0..columns.len()).filter(|at| rows.distinct(&[&key[..], &[*at]].concat()) > keys).collect();
     let ordered: Vec<usize> =
         key.iter().copied().chain(rule.order_by.iter().filter_map(|term| sample.position(&term.column))).collect();
     // If the order tells the rows of a key apart, they may be the versions that the rule is meant to remove.

@@ -13,7 +13,7 @@ use super::personal::{PersonalKind, could_hold};
 use super::risks::{Loss, some_of};
 use super::rules::{Cure, Evidence, Fix, sampled};
 use crate::values::personal::personal_sign;
-use crate::values::{computed, find, same_name, words};
+use crate::values::{cast_of, computed, find, same_name, words};
 use crate::verify;
 
 /// Whether one name is a slip, a longer or shorter form, the initials or a synonym of the other.
@@ -119,7 +119,7 @@ impl Evidence<'_> {
         // A column that a rule of the same kind names is known to be another one, or is renamed already.
         candidates.retain(|name| match rule {
             "rename" => !rules.rename.iter().any(|one| same_name(&one.from, name) || same_name(&one.to, name)),
-            "cast" => !rules.cast.iter().any(|one| same_name(&one.column, name)),
+            "cast" => cast_of(&rules, name).is_none(),
             _ => true,
         });
         let spellings: Vec<&str> = candidates.iter().copied().filter(|name| is_other_spelling(column, name)).collect();

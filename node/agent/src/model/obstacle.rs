@@ -1,8 +1,8 @@
 //! Describes a problem to a model: the rule that fails and the forms of the values, but no value of any row.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use skein_model::plan::Origin;
 use skein_model::plan::trial::{RowFate, TrialRow};
 use skein_model::problem::{Code, ProblemKind};
@@ -81,11 +81,6 @@ fn failing_rule(sample: &Sample, name: &str, policy: &Policy) -> Option<String> 
 
 /// The most frequent forms of a source column in these rows.
 fn forms<'a>(rows: impl Iterator<Item = &'a TrialRow>, at: usize) -> Vec<String> {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for value in rows.filter_map(|row| row.before[at].as_deref()) {
-        *counts.entry(visible_form(value)).or_default() += 1;
-    }
-    let mut all = Vec::from_iter(counts);
-    all.sort_by_key(|(_, count)| Reverse(*count));
-    all.into_iter().take(MAX_FORMS).map(|(form, _)| form).collect()
+    let counted = rows.filter_map(|row| row.before[at].as_deref()).map(visible_form).sorted().dedup_with_count();
+    counted.sorted_by_key(|(count, _)| Reverse(*count)).take(MAX_FORMS).map(|(_, form)| form).collect()
 }

@@ -222,20 +222,16 @@ pub async fn export(Call(api, caller): Call, Params(filter): Params<AuditFilter>
     Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::from_stream(pages)).into_response())
 }
 
-pub(crate) async fn head(State(api): State<Arc<Api>>, Params(query): Params<AuditHeadQuery>) -> JsonResult<Head> {
-    head_at(&api.core, query.at).await.map(Json)
-}
-
 /// The head as it was after a record, or as it is.
-async fn head_at(core: &Core, at: Option<u64>) -> Result<Head, ApiError> {
-    let (found, sealed) = core.ledger.read(|state| {
+pub(crate) async fn head(State(api): State<Arc<Api>>, Params(query): Params<AuditHeadQuery>) -> JsonResult<Head> {
+    let (found, sealed) = api.core.ledger.read(|state| {
         let log = state.audit();
-        let Some(at) = at.filter(|at| *at < log.head().sequence) else { return (Some(log.head()), None) };
+        let Some(at) = query.at.filter(|at| *at < log.head().sequence) else { return (Some(log.head()), None) };
         let recent = log.recent().iter().find(|record| record.sequence == at).map(Record::head);
         let sealed = log.sealed().iter().find(|sealed| (sealed.first..=sealed.last.sequence).contains(&at)).copied();
         (recent, sealed)
     });
-    let (None, Some(sealed), Some(at)) = (found, sealed, at) else { return Ok(found.unwrap_or_default()) };
-    let records: Vec<Record> = core.document(BLOB, sealed.blob).await?;
-    Ok(records.iter().find(|record| record.sequence == at).map(Record::head).unwrap_or_default())
+    let (None, Some(sealed), Some(at)) = (found, sealed, query.at) else { return Ok(Json(found.unwrap_or_default())) };
+    let records: Vec<Record> = api.core.document(BLOB, sealed.blob).await?;
+    Ok(Json(records.iter().find(|record| record.sequence == at).map(Record::head).unwrap_or_default()))
 }

@@ -71,20 +71,16 @@ fn checked(request: &AccessTokenRequest) -> Result<Rights, ApiError> {
         let why = format!("it can be valid for 1 to {MAX_ACCESS_TOKEN_SECONDS} seconds, or for ever");
         return wrong(why, "give a shorter time");
     }
-    let teams = match &request.teams {
-        None => None,
-        Some(teams) if teams.is_empty() || teams.len() > MAX_TEAMS => {
-            let why = format!("it names {} teams", teams.len());
-            return wrong(why, "name 1 to 100 teams, or none at all for a token that holds for all");
-        }
-        Some(teams) => Some(teams.clone()),
-    };
-    for team in teams.iter().flatten() {
+    if let Some(teams) = request.teams.as_ref().filter(|teams| teams.is_empty() || teams.len() > MAX_TEAMS) {
+        let why = format!("it names {} teams", teams.len());
+        return wrong(why, "name 1 to 100 teams, or none at all for a token that holds for all");
+    }
+    for team in request.teams.iter().flatten() {
         if let Err(why) = skein_policy::check_owner(team) {
             return wrong(why, "teams are what policies name as metadata.owner");
         }
     }
-    Ok(Rights { roles: request.roles.clone(), teams })
+    Ok(Rights { roles: request.roles.clone(), teams: request.teams.clone() })
 }
 
 pub async fn list(State(api): State<Arc<Api>>) -> Json<Vec<AccessTokenRow>> {

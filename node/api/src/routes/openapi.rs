@@ -66,13 +66,9 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
         },
     });
     let mut parameters = path_parameters(route.path);
-    parameters.extend(
-        route
-            .signature
-            .query
-            .map(|query| query(generator))
-            .map_or_else(Vec::new, |schema| query_parameters(&schema.to_value(), generator)),
-    );
+    if let Some(query) = route.signature.query {
+        parameters.extend(query_parameters(&query(generator).to_value(), generator));
+    }
     if route.method == Method::GET && route.needs.is_some() {
         parameters.push(json!({
             "name": CURRENT_PARAMETER,
