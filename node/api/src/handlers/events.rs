@@ -50,10 +50,9 @@ pub(crate) async fn list(
 /// Which events a filter selects for a caller.
 pub fn selection(api: &Api, rights: &Rights, filter: &EventFilter) -> Result<Selection, ApiError> {
     let migration = filter.migration.as_deref().filter(|name| !name.is_empty());
-    let find = |name| api.core.ledger.read(|state| migrations::find(state, rights, name));
     Ok(Selection {
         policy: filter.policy.clone().filter(|policy| !policy.0.is_empty()),
-        migration: migration.map(find).transpose()?,
+        migration: migration.map(|name| migrations::id_of(api, rights, name)).transpose()?,
         kinds: kinds(filter.kind.as_deref().unwrap_or_default())?,
     })
 }
@@ -72,10 +71,11 @@ fn kinds(given: &str) -> Result<BTreeSet<EventKind>, ApiError> {
 /// The events that a filter selects: the first after an index, or the newest.
 pub fn page(api: &Api, rights: &Rights, selection: &Selection, filter: &EventFilter) -> Result<EventPage, ApiError> {
     let limit = paging::limit(filter.limit)?;
-    match filter.after {
-        Some(after) => Ok(onward(api, rights, selection, (after, filter.before.unwrap_or(u64::MAX)), limit)),
-        None => Ok(newest(api, rights, selection, filter.before.unwrap_or(u64::MAX), limit)),
-    }
+    let before = filter.before.unwrap_or(u64::MAX);
+    Ok(match filter.after {
+        Some(after) => onward(api, rights, selection, (after, before), limit),
+        None => newest(api, rights, selection, before, limit),
+    })
 }
 
 fn onward(api: &Api, rights: &Rights, selection: &Selection, (after, before): (u64, u64), limit: usize) -> EventPage {

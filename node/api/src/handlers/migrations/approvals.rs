@@ -174,7 +174,7 @@ pub fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Opti
 }
 
 pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<Option<ApprovalRow>> {
-    let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
+    let id = migrations::id_of(&api, &caller.rights, &name)?;
     let mut waiting = api.core.ledger.read(|state| one(state, &caller, id))?;
     if let Some(waiting) = &mut waiting {
         diffs::annotate(&api, waiting).await;

@@ -23,6 +23,6 @@ pub(crate) async fn show(
             "ask for fewer lines",
         ));
     }
-    let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
+    let id = migrations::id_of(&api, &caller.rights, &name)?;
     Ok(Json(fleet::log_of(&api.core, id, most, query.warnings.unwrap_or(false)).await))
 }

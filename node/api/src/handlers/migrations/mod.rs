@@ -141,12 +141,12 @@ pub fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash2
     })
 }
 
-/// The migration that is called `name`: by its id, or by its dataset or target, if that is one alone.
-pub fn find(state: &LedgerState, rights: &Rights, name: &str) -> Result<MigrationId, ApiError> {
-    Ok(named(state, rights, name)?.id)
+/// The id of the migration that [`named`] finds.
+pub(crate) fn id_of(api: &Api, rights: &Rights, name: &str) -> Result<MigrationId, ApiError> {
+    api.core.ledger.read(|state| Ok(named(state, rights, name)?.id))
 }
 
-/// The migration that [`find`] finds.
+/// The migration that is called `name`: by its id, or by its dataset or target, if that is one alone.
 pub fn named<'a>(state: &'a LedgerState, rights: &Rights, name: &str) -> Result<&'a Migration, ApiError> {
     find_among(state, rights, name, |migration| !state.is_superseded(migration))
 }

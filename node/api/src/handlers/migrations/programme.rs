@@ -11,7 +11,7 @@ use skein_protocol::judgement::Judge;
 use skein_protocol::programme::{self, InboxItem, InboxKind, ProgrammeOverview};
 use skein_protocol::readiness::ReadinessItem;
 
-use super::{Api, ApiError, Caller, approvals, cutovers, find};
+use super::{Api, ApiError, Caller, approvals, cutovers, id_of};
 use crate::error::JsonResult;
 use crate::request::extract::Call;
 use crate::request::visibility::{awaits, sees, visible_policies};
@@ -81,7 +81,7 @@ pub(crate) async fn show_readiness(
 /// When the caller sees no such migration.
 pub async fn readiness_of(api: &Api, caller: &Caller, name: &str) -> Result<Vec<ReadinessItem>, ApiError> {
     let core = &api.core;
-    let id = core.ledger.read(|state| find(state, &caller.rights, name))?;
+    let id = id_of(api, &caller.rights, name)?;
     let Some(policy) = core.present_policy(id) else {
         return Ok(Vec::new());
     };

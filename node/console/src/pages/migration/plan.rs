@@ -153,8 +153,8 @@ fn script_line(line: &ScriptLine) -> Markup {
 pub(crate) fn link(api: &Api, visitor: &Visitor, name: &str) -> Markup {
     let rights = &visitor.caller.rights;
     let open = api.core.ledger.read(|state| {
-        let id = migrations::find(state, rights, name).ok()?;
-        state.migration(id).filter(|migration| !migration.is_settled()).map(|_| id)
+        let migration = migrations::named(state, rights, name).ok()?;
+        (!migration.is_settled()).then_some(migration.id)
     });
     html! {
         @if let Some(id) = open.filter(|_| visitor.may(Permission::Operate)) {
