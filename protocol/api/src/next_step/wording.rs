@@ -410,7 +410,9 @@ impl StepSubject<'_> {
                 self.make(NextKind::ApproveCutover, "Approve the cut-over", summary, &decide("--approve"))
             }
             Condition::CutoverConfirmation => {
-                let summary = format!("First stop every job that writes {}.", self.definite_name());
+                let has_commit = self.state.repositories(&cutover.policy).any(|one| one.scan.commit.is_some());
+                let merge = if has_commit { " Then merge the scanned edits." } else { "" };
+                let summary = format!("First stop every job that writes {}.{merge}", self.definite_name());
                 let label = "Confirm that the writers are stopped";
                 self.make(NextKind::ConfirmWriters, label, summary, &decide("--confirm"))
             }

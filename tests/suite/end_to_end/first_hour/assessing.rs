@@ -142,6 +142,7 @@ fn views_are_counted_apart_from_tables_and_get_no_migration() {
 #[test]
 fn the_next_apply_drops_the_quarantined_and_cancelled_migrations_of_views() {
     let world = World::with(&[("a.db/t/x", FEW), ("a.db/v/x", FEW), ("a.db/w/x", FEW)]);
+    world.describe(&json!({ "tables": {} }));
     let node = world.start();
     let document = policy("all", "a.*", "cutover: { require: [] }");
     node.cli.apply(&document);
@@ -156,6 +157,7 @@ fn the_next_apply_drops_the_quarantined_and_cancelled_migrations_of_views() {
     node.cli.act("retry", "a.v");
     node.cli.expect("a.v", "quarantined", "NOT_A_TABLE");
     node.cli.act("cancel", "a.w");
+    node.cli.run(&["cutover", "all", "--dry-run"]).ended_with(0);
 
     node.cli.apply(&document);
     for command in [&["status"][..], &["wait", "all"], &["verify", "--policy", "all"], &["cutover", "all", "--dry-run"]]

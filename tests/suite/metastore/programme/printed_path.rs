@@ -132,18 +132,21 @@ fn the_printed_steps_lead_from_an_assessment_to_the_retirement() {
         if sentence.starts_with("commit") {
             terminal.shell(commit).ended_with(0);
         }
+        if said.contains("Then merge") {
+            terminal.shell("git branch -f main iceberg").ended_with(0);
+        }
         if sentence.contains("after the probation") {
             let began = Instant::now();
             until("the probation has ended", || (began.elapsed() > PROBATION).then_some(()));
         }
         said = commands.iter().map(|line| terminal.enter(line)).collect();
-        assert!(!said.contains("NOT_A_TABLE"), "{said}");
+        assert!(!said.contains("kiosk.recent"), "the view needs no edit:\n{said}");
         if commands[0].starts_with("skein apply") {
             apply_other_policy(&terminal);
         }
     }
 
-    let job = fs::read_to_string(jobs.join("load.sql")).unwrap();
+    let job = terminal.shell("git show main:load.sql").ended_with(0).stdout;
     let settings = json!({
         "spark.sql.catalog.spark_catalog": "org.apache.iceberg.spark.SparkSessionCatalog",
         "spark.sql.catalog.spark_catalog.type": "hive",

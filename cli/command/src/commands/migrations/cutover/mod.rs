@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use itertools::Itertools;
+use skein_ledger::Phase;
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{
@@ -201,6 +202,7 @@ fn tables_to_hand_over(client: &Client, arguments: &CutoverArgs) -> Result<Selec
     // A table that is not published yet is chosen too, and holds up the others of its policy.
     let why_skipped = |row: &MigrationRow| match row.condition {
         Condition::Ended | Condition::Blocking => Some(format!("it is {}", row.state())),
+        Condition::LeftOut if row.phase == Phase::Quarantined => Some("it has no rows of its own".to_owned()),
         _ if handover(row).is_some() => Some("it is cut over already".to_owned()),
         _ if row.is_left_out() => Some("it was unfollowed, or its policy excludes it".to_owned()),
         _ => None,
