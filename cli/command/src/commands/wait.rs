@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use serde::Serialize;
-use skein_protocol::api::{MigrationRow, Status, WorkOutcome};
+use skein_protocol::api::{MigrationRow, NextKind, Status, WorkOutcome};
 
 use super::{attention, status};
 use crate::client::Client;
@@ -128,7 +128,8 @@ fn watch(
             return Ok(status);
         }
         if silence.take_if(|silence| began.elapsed() >= *silence).is_some() && status.batches_done == 0 {
-            progress.end(status.next.as_ref().map_or("", |step| step.summary.as_str()));
+            let waiting = status.next.as_ref().filter(|step| step.kind == NextKind::Wait);
+            progress.end(waiting.map_or("", |step| step.summary.as_str()));
         }
         progress.show_status(&status);
         let usual = poll_interval(began, status.phases.values().sum());

@@ -127,9 +127,9 @@ fn publish(person: &mut Person<'_>) {
     person.glances_at(
         "skein status",
         &expect![[r#"
-            0 of 2 tables published, 1 needs attention, 1 awaits approval
+            0 of 2 tables published, 2 need attention
 
-            bottleneck  1 table waits for approval; see `skein approvals`.
+            1 plan waits for an approval: shop.orders
 
             1 quarantined with CAST_FAILED: shop.refunds
               why     A cast of the policy: column day: a value like "99/99/9999" (digits
@@ -161,7 +161,7 @@ fn publish(person: &mut Person<'_>) {
     person.glances_at(
         "skein list",
         &expect![[r#"
-            2 tables listed, 1 with a problem
+            2 tables listed, 2 need attention
             TABLE         STATE              STATUS
             shop.orders   awaiting approval
             shop.refunds  quarantined        CAST_FAILED
@@ -266,15 +266,17 @@ fn cut_over(person: &mut Person<'_>) {
 
 fn retire(person: &mut Person<'_>) {
     person.waits_for_step("copyLate");
+    until("the probation ends", || (person.cli.show("shop.refunds")["next"]["kind"] == "retire").then_some(()));
     person.pastes("status", 0).sees(&expect![[r#"
-        2 of 2 tables cut over, 1 needs attention, 1 lacks rows
+        2 of 2 tables cut over, 2 need attention
         rows  200 in 2 published tables (2 tables as of the cut-over)
 
-        bottleneck  1 table waits for a person; see `skein inbox`.
+        1 table lacks rows that were written after the cut-over: shop.orders
+          why     shop.orders: rows are missing: after the cut-over, the old table
+                  received new or changed files in 1 partition (dt=2)
+          to do   copy the rows with `skein sync shop.orders --late`
 
-        warning: shop.orders: rows are missing: after the cut-over, the old table
-                 received new or changed files in 1 partition (dt=2); copy the rows with
-                 `skein sync shop.orders --late`
+        1 table has ended its probation: shop.refunds
 
         shop.orders lacks rows that a job wrote to the old table. Move that job to the
           new table.
@@ -282,6 +284,7 @@ fn retire(person: &mut Person<'_>) {
           skein sync shop.orders --late
     "#]]);
     person.pastes("sync shop.orders --late", 0);
+    assert!(!person.screen.contains("--late"), "{}", person.screen);
     for table in TABLES {
         until("the probation ends", || (person.cli.show(table)["next"]["kind"] == "retire").then_some(()));
     }

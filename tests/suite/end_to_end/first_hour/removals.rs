@@ -74,7 +74,8 @@ fn an_append_asks_before_a_new_delivery_takes_the_place_of_an_old_one() {
         let rules = "target: { ifExists: append }";
         shell(folder, before).ended_with(0);
         shell(folder, "mkdir t; (echo id; seq 51 52) >t/monday.csv").ended_with(0);
-        copy(folder, rules, 0);
+        let screen = copy(folder, rules, 0);
+        assert_eq!(screen.contains(" +2  equal"), before == existing, "{screen}");
         shell(folder, "rm t/monday.csv; (echo id; seq 53 55) >t/tuesday.csv").ended_with(0);
         let screen = copy(folder, rules, 3);
         assert!(screen.contains(&format!("it would remove {removal}")), "{screen}");

@@ -66,7 +66,9 @@ fn a_partition_leaves_a_table_that_was_published_without_follow() {
     assert!(unknown.contains("no partition dt=9; one is dt=3"), "{unknown}");
     node.cli.run(&["rollback", PLAYS, "--partition", "dt=2", "--remove", "--yes"]).ended_with(0);
     assert_eq!([count(&world, "dt = '2'"), count(&world, "id >= 0")], [0, 200]);
-    assert!(node.cli.run(&["wait", "music"]).ended_with(3).stdout.contains("1 has held partitions"));
+    assert!(
+        node.cli.run(&["wait", "music"]).ended_with(3).stderr.contains("1 table has partitions that are rolled back")
+    );
     node.cli.run(&["sync", PLAYS, "--wait"]).ended_with(3);
     node.cli.act("resume", PLAYS);
     sync(&node.cli);

@@ -178,11 +178,9 @@ pub(super) fn show(
         ))?;
         output::print(&understood::sources(&sources))?;
     }
-    output::print(&output::section(&listing(&done)))?;
-    output::print(&output::section(
-        &(remarks(tables, if stopped.is_empty() { 2 * PART_LINES } else { PART_LINES })
-            + &understood::layout_warning(&sources)),
-    ))?;
+    let lines = if stopped.is_empty() { 14 } else { PART_LINES };
+    output::print(&output::section(&listing(&done, lines)))?;
+    output::print(&output::section(&(remarks(tables, lines) + &understood::layout_warning(&sources))))?;
     let unusual = done.iter().filter(|table| !table.report.anomalies.causes.is_empty()).map(|table| {
         let title = output::bold(&format!("anomalies of {}", table.row().target));
         format!("\n{title}\n{}", anomalies::render(&table.report.anomalies, SHOWN_ANOMALIES))
@@ -310,7 +308,7 @@ fn tell_obstacles(stopped: &[&CopiedTable]) {
     }
 }
 
-fn listing(done: &[&CopiedTable]) -> String {
+fn listing(done: &[&CopiedTable], lines: usize) -> String {
     let mut listing = Table::new(&["TABLE", ">ROWS", ">REMOVED BY RULES", "CHECKSUM EXPECTED", "READ BACK"]);
     for table in done {
         let mut removed = String::new();
@@ -332,7 +330,7 @@ fn listing(done: &[&CopiedTable]) -> String {
         };
         listing.row(&[&table.row().target, &table.rows_cell(), &removed, &checksum, &read_back]);
     }
-    listing.limited(PART_LINES + 2, "tables")
+    listing.limited(lines, "tables")
 }
 
 /// The changes to tables that were published earlier, and the omissions of all tables.
