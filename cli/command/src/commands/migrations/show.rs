@@ -8,7 +8,7 @@ use skein_model::problem::Code;
 use skein_model::shown;
 use skein_planner::difference::PlanDifference;
 use skein_protocol::api::{
-    ApprovalRow, BatchRow, MigrationDetail, MigrationRow, PlanDiff, PlannedDataset, StoryItem, Verb,
+    ApprovalRow, BatchRow, Condition, MigrationDetail, MigrationRow, PlanDiff, PlannedDataset, StoryItem, Verb,
 };
 use skein_protocol::readiness::ReadinessItem;
 use skein_protocol::stage::TableStage;
@@ -112,7 +112,7 @@ fn text(detail: &MigrationDetail) -> String {
     detail.window.iter().for_each(|window| line("window", window));
     row.rows_text().iter().for_each(|rows| line("rows", rows));
     detail.engine.iter().for_each(|engine| line("engine", engine));
-    if row.batches_done < row.batches {
+    if row.condition == Condition::Working && row.batches_done < row.batches {
         line("batches", &format!("{} of {}", row.batches_done, row.batches));
     }
     row.question.iter().for_each(|question| line("question", question));
