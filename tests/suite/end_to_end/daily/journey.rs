@@ -176,6 +176,7 @@ fn publish(person: &mut Person<'_>) {
         "skein show shop.refunds",
         &expect![[r#"
             shop.refunds: quarantined
+            Stopped while it was planning.
             problem     CAST_FAILED: A cast of the policy
               why       column day: a value like "99/99/9999" (digits shown as 9, letters as
                         a) cannot be cast to date (row 1 of dt=1/a)
@@ -201,11 +202,8 @@ fn cut_over(person: &mut Person<'_>) {
     person.pastes("cutover --policy shop", 3).sees(&expect![[r#"
         cut-over of shop: it can begin
 
-        scanned: [DIR]/jobs without a git commit
-
-        TABLE         NEW NAME      STATE
-        shop.orders   shop.orders   in sync as of [TIME]
-        shop.refunds  shop.refunds  in sync as of [TIME]
+        tables    shop.orders, shop.refunds
+        scanned   [DIR]/jobs without a git commit
 
         READY TO CUT OVER?  STATE    WHAT TO DO
         verified            unknown  run `skein verify --policy shop`, or let the
@@ -213,18 +211,16 @@ fn cut_over(person: &mut Person<'_>) {
         query engines       unknown  add the target's catalog to each engine:
                                      `skein docs engines`
 
-        Skein verifies 2 tables while the writers still run. You then stop the writers,
-          for at least [DURATION], and Skein copies the last changes. A probation of [DURATION]
-          follows.
-        Skein cannot check that this is the code that will run, because it has no remote:
-          [DIR]/jobs without a git commit
-        is this the code that will run? [y/N] y
-        cut over 2 tables? [y/N] y
+        Every row of source and target is compared, while the writers go on. People stop
+          the writers, and one confirms it. They wait for 1 h at most. No source may
+          change for [DURATION]. Each table gets a tag. Its probation lasts [DURATION].
+        Skein cannot check that this is the code that will run, because it has no
+          remote: [DIR]/jobs without a git commit
+        cut over 2 tables with this code? [y/N] y
         cut-over 1 of shop: waits for approval (0 of 1)
 
-        scanned: [DIR]/jobs without a git commit
-
-        tables  shop.orders, shop.refunds
+        tables    shop.orders, shop.refunds
+        scanned   [DIR]/jobs without a git commit
 
         The cut-over of 2 tables waits for an approver.
         next: approve the cut-over
@@ -235,26 +231,22 @@ fn cut_over(person: &mut Person<'_>) {
     person.glances_at(
         "skein cutovers 1",
         &expect![[r#"
-        cut-over 1 of shop: verified; waits until somebody confirms that the writers are
-          stopped
+            cut-over 1 of shop: verified; waits until somebody confirms that the writers are
+              stopped
 
-        scanned: [DIR]/jobs without a git commit
+            tables    shop.orders, shop.refunds
+            scanned   [DIR]/jobs without a git commit
 
-        tables  shop.orders, shop.refunds
-
-        First stop every job that writes one of the cut-over's 2 tables.
-        next: confirm that the writers are stopped
-          skein cutover --policy shop --confirm
-    "#]],
+            First stop every job that writes one of the cut-over's 2 tables.
+            next: confirm that the writers are stopped
+              skein cutover --policy shop --confirm
+        "#]],
     );
     person.pastes("cutover --policy shop --confirm", 0).sees(&expect![[r#"
-        Skein cannot check that this is the code that will run, because it has no remote:
-          [DIR]/jobs without a git commit
         cut-over 1 of shop: done at [TIME]; writers waited [DURATION]
 
-        scanned: [DIR]/jobs without a git commit
-
-        tables  shop.orders, shop.refunds
+        tables    shop.orders, shop.refunds
+        scanned   [DIR]/jobs without a git commit
 
         2 tables are cut over. Start the writers on the new tables, if you have not done
           so. From now on, your jobs must apply the policy's `cast` rules. Skein watches
@@ -283,7 +275,9 @@ fn retire(person: &mut Person<'_>) {
         next: copy late writes
           skein sync shop.orders --late
     "#]]);
-    person.pastes("sync shop.orders --late", 0);
+    let copied = person.pastes("sync shop.orders --late", 0).screen.clone();
+    assert!(!copied.contains("rows are missing"), "{copied}");
+    assert!(!person.step().contains("--late"), "{copied}");
     assert!(!person.screen.contains("--late"), "{}", person.screen);
     for table in TABLES {
         until("the probation ends", || (person.cli.show(table)["next"]["kind"] == "retire").then_some(()));
@@ -292,17 +286,14 @@ fn retire(person: &mut Person<'_>) {
     person.follows_until("report");
     person.glances_at("skein retire shop.orders", &expect![[r#"
         1 of 1 table retired
-
-        SOURCE       FILES     SIZE  STATE
-        shop.orders      2  [SIZE]  retired at [TIME]
-
         [SIZE] can be freed. Skein deletes no source file.
 
-        shop.orders: only in the source
-          the original values of masked, computed or cast columns: day
+        Only in the source (1 table)
+        shop.orders: the original values of masked, computed or cast columns: day
 
-        shop.orders: recent readers
-          No usage is imported, so readers outside the scanned code are unknown.
+        Recent readers (1 table)
+        shop.orders: No usage is imported, so readers outside the scanned code are
+          unknown.
 
         Step 1: set the old data aside
           This step deletes nothing. It shows whether a job that Skein cannot see still

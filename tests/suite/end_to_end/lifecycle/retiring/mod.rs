@@ -304,7 +304,8 @@ fn a_single_file_and_an_iceberg_table_are_set_aside_and_brought_back() {
 
     let retire = |more: &str| cli.run(&["retire", "--policy", "music", more]).ended_with(0).stdout;
     let warning = "Retire it before you run these statements";
-    assert!(retire("--dry-run").contains(warning));
+    assert!(!retire("--dry-run").contains("Step 1"));
+    assert!(cli.run(&["retire", "--policy", "music", "--dry-run", "--verbose"]).ended_with(0).stdout.contains(warning));
     let printed = retire("--yes");
     assert!(!printed.contains(warning), "{printed}");
     let [set_aside, bring_back, delete] = ["Step 1", "To undo", "Step 2"].map(|title| commands_of(&printed, title));
