@@ -47,7 +47,7 @@ fn a_rollback_withdraws_the_table_and_a_retry_publishes_it_again() {
     assert_eq!(contents(&world.warehouse()), before, "the source was never touched");
     let refused = node.cli.run(&["rollback", "music.songs", "--yes"]).ended_with(1);
     assert!(refused.stderr.contains("WRONG_PHASE"), "{}", refused.stderr);
-    assert!(refused.stderr.contains("check the table's state"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("it is rolled back"), "{}", refused.stderr);
 
     // The same plan was approved before: it goes through by itself.
     node.cli.act("retry", "music.songs");

@@ -33,7 +33,8 @@ fn the_author_and_the_approver_see_the_same_diff() {
     expect![[r#"
         Plan: 5 tables to migrate (4,900 rows, [SIZE]).
 
-        4 tables: sales.orders_de, sales.orders_fr and 2 more (400 source rows)
+        4 tables: sales.orders_de, sales.orders_fr, sales.orders_se and 1 more (400
+          source rows)
           - exact duplicates
 
         sales.customers (4,500 source rows)
