@@ -24,7 +24,10 @@ fn copy_leads_with_its_verdict_then_its_failures_and_needs_25_lines_for_twelve_t
         playlists.playlist_0006   100  equal
         playlists.playlist_0007   100  equal
         playlists.playlist_0008   100  equal
-        and 4 more; --verbose shows all 12 tables
+        playlists.playlist_0009   100  equal
+        playlists.playlist_0010   100  equal
+        playlists.playlist_0011   100  equal
+        playlists.playlist_0012   100  equal
 
         Values changed in reading: 0.
 
