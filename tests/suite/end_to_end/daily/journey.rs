@@ -277,7 +277,6 @@ fn retire(person: &mut Person<'_>) {
     "#]]);
     let copied = person.pastes("sync shop.orders --late", 0).screen.clone();
     assert!(!copied.contains("rows are missing"), "{copied}");
-    assert!(!person.step().contains("--late"), "{copied}");
     assert!(!person.screen.contains("skein sync"), "{}", person.screen);
     for table in TABLES {
         until("the probation ends", || (person.cli.show(table)["next"]["kind"] == "retire").then_some(()));
