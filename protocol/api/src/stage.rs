@@ -157,3 +157,8 @@ impl<'a> PolicyScans<'a> {
 pub(crate) fn is_counted(state: &State, migration: &Migration) -> bool {
     migration.phase != Phase::Cancelled && !state.is_superseded(migration)
 }
+
+/// The source that a table was proved to equal. Every verdict of equality takes these words, so that none leaves out a window.
+pub(crate) fn proved_source(window: Option<&str>) -> String {
+    skein_model::source::with_window(if window.is_some() { "a part of its source" } else { "its source" }, window)
+}

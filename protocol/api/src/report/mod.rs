@@ -16,16 +16,10 @@ use skein_model::evidence::TableEvidence;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::plan::{Plan, SparkRole};
 use skein_model::shown;
-use skein_model::source::with_window;
 
 use crate::api::{OutsiderProof, ReaderHint};
+use crate::stage::proved_source;
 pub use witness::witness;
-
-/// The source that a table was proved to equal. Every verdict of equality takes these words, so that none leaves out a window.
-#[must_use]
-pub fn proved_source(window: Option<&str>) -> String {
-    with_window(if window.is_some() { "a part of its source" } else { "its source" }, window)
-}
 
 /// What became of a migration, in one sentence.
 #[must_use]

@@ -16,7 +16,7 @@ pub fn standing(table: &Migration, waits_for: Option<&str>) -> String {
         (_, Some(what)) => format!("Waits for {what}."),
         (Phase::Committed, _) => format!("Published as {name}."),
         (Phase::Compared, _) => {
-            format!("{name} equals {} under the rules.", crate::report::proved_source(table.published_window()))
+            format!("{name} equals {} under the rules.", crate::stage::proved_source(table.published_window()))
         }
         (Phase::Execution | Phase::Validation, _) if table.compares => {
             "Skein reads both sides, and writes neither.".to_owned()
