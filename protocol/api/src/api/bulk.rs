@@ -47,6 +47,8 @@ pub struct Preview {
     pub datasets: Vec<TableName>,
     /// The migrations that would be left alone.
     pub refused: Vec<Refusals>,
+    /// Those of them that the action is not meant for, so that leaving them alone is no failure.
+    pub skipped: Vec<MigrationId>,
     /// For `resume`: the affected tables that lack rows, and will still lack them afterwards.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub still_missing: Vec<IncompleteTable>,

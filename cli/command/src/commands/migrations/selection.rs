@@ -6,7 +6,6 @@ use anyhow::{Result, bail};
 use serde::Serialize;
 use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, PolicyName, TableName};
-use skein_model::problem::Code;
 use skein_protocol::api::{Filter, MigrationRow, Preview, PreviewRequest, Verb, split_values};
 
 use crate::args::Choice;
@@ -67,15 +66,17 @@ impl Selection {
         Self::read_in_phases(client, choice, None, why_skipped)
     }
 
-    /// The same, with the node's verdict on each table. A table that is refused for another cause than its state is not skipped,
-    /// so that the command fails for it.
+    /// The same, with the node's verdict on each table. A table that the action is meant for is never skipped, so that the
+    /// command fails if it is refused.
     pub(crate) fn allowing(client: &Client, choice: &Choice, action: Verb) -> Result<Self> {
         let mut reasons = BTreeMap::new();
         if let Some(filter) = filter_of(choice) {
             let request = PreviewRequest { action, migrations: Vec::new(), filter: Some(filter) };
-            let Preview { refused, .. } = client.post("/v1/actions/preview", &request)?;
-            for group in refused.iter().filter(|group| group.problem.code == Code::WrongPhase) {
-                reasons.extend(group.migrations.iter().map(|id| (*id, group.problem.why.clone())));
+            let Preview { refused, skipped, .. } = client.post("/v1/actions/preview", &request)?;
+            let skipped = BTreeSet::from_iter(skipped);
+            for group in refused {
+                let ids = group.migrations.iter().filter(|id| skipped.contains(id));
+                reasons.extend(ids.map(|id| (*id, group.problem.why.clone())));
             }
         }
         Self::read(client, choice, |row| reasons.get(&row.id).cloned())

@@ -16,7 +16,7 @@ use skein_protocol::api::{
     ActionAnswer, ActionRequest, DecisionRequest, IncompleteTable, MissingRows, Preview, PreviewRequest, Refusals,
     Seen, Verb,
 };
-use skein_protocol::judgement::actions::{allows, allows_unnamed, effect};
+use skein_protocol::judgement::actions::{allows, allows_unnamed, effect, is_meant_for};
 
 use super::actions::{MAX_ITEMS, Rules, act_on, decide_on};
 use crate::Api;
@@ -91,6 +91,7 @@ fn examine(api: &Api, caller: &Caller, action: Verb, ids: &[MigrationId], is_nam
             bytes: 0,
             datasets: Vec::new(),
             refused: Vec::new(),
+            skipped: Vec::new(),
             still_missing: Vec::new(),
         };
         let mut refused = BTreeMap::new();
@@ -110,6 +111,9 @@ fn examine(api: &Api, caller: &Caller, action: Verb, ids: &[MigrationId], is_nam
                 .and_then(|()| allows(state, migration, action, now))
             {
                 refuse(&mut refused, problem, Some(migration));
+                if !is_meant_for(migration, action) {
+                    preview.skipped.push(*id);
+                }
                 continue;
             }
             if action == Verb::Resume

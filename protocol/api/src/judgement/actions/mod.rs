@@ -55,7 +55,6 @@ pub fn allows(state: &State, table: &Migration, verb: Verb, now: u64) -> Result<
         }
         return Err(refusal);
     }
-    let is_adopted = || table.first_plan().is_some_and(|plan| plan.strategy == StrategyKind::Adopt.as_str());
     let why = match verb {
         Verb::Replay if table.phase != Phase::Quarantined => "it is not in quarantine",
         Verb::CopyLate if !table.lacks_rows() && table.problem_code() != Some(Code::LateWrite) => {
@@ -66,7 +65,7 @@ pub fn allows(state: &State, table: &Migration, verb: Verb, now: u64) -> Result<
         }
         Verb::Retire if table.lacks_rows() => "it lacks rows that were written after the cut-over",
         Verb::Revert if state.needs_revert(table, now) == Ok(false) => "its revert has begun",
-        Verb::Detach if !is_adopted() => "it is not adopted",
+        Verb::Detach if !is_adopted(table) => "it is not adopted",
         Verb::Unfollow if table.left_out().is_some() => "it is left out already",
         _ => return Ok(()),
     };
@@ -87,6 +86,25 @@ pub fn allows_unnamed(state: &State, table: &Migration, verb: Verb, now: u64) ->
         _ => return Ok(()),
     };
     Err(refusal(table, verb, &format!("{why}; choose it by its name if you mean it"), "name the table"))
+}
+
+/// Whether a person who gives an action a filter expects it to reach this table. Its refusal is then a failure, and the table is
+/// not merely skipped: a script must not take a policy for rolled back while one of its tables stays published.
+#[must_use]
+pub fn is_meant_for(table: &Migration, verb: Verb) -> bool {
+    let is_ours = table.is_published() && !table.is_handed_over();
+    match (verb, verb.action()) {
+        (Verb::Rollback, _) => table.is_published() && table.phase != Phase::RollingBack,
+        (_, Some(action)) => Request::from(action).fits(table.phase),
+        (Verb::Detach, _) => is_adopted(table),
+        (Verb::Follow, _) => is_ours && table.left_out().is_some(),
+        (Verb::Unfollow, _) => is_ours && table.left_out().is_none(),
+        _ => true,
+    }
+}
+
+fn is_adopted(table: &Migration) -> bool {
+    table.first_plan().is_some_and(|plan| plan.strategy == StrategyKind::Adopt.as_str())
 }
 
 fn refusal(table: &Migration, verb: Verb, why: &str, next: &str) -> Problem {

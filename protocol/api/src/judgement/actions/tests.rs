@@ -44,3 +44,19 @@ fn a_refusal_names_the_state_of_the_table_and_a_rollback_warns_of_its_publicatio
         "it is paused, and not published yet; `skein cancel` keeps it from being published"
     );
 }
+
+#[test]
+fn a_filter_does_not_skip_a_table_whose_refusal_a_script_must_hear_of() {
+    let mut scenario = Scenario::default();
+    let id = scenario.policy("p", &["a"], |_| ())[0];
+    scenario.plan(id, 1, 1);
+    let started = scenario.start(id, 0);
+    scenario.finish(id, started);
+    scenario.intend(id);
+    scenario.request(id, Request::Pause);
+    let table = scenario.migration(id);
+    for (verb, is_meant) in [(Verb::Retry, true), (Verb::Pause, false), (Verb::Detach, false)] {
+        assert!(allows_unnamed(&scenario.state, table, verb, 0).is_err(), "{verb}");
+        assert_eq!(is_meant_for(table, verb), is_meant, "{verb}");
+    }
+}
