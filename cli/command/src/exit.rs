@@ -6,20 +6,20 @@ use std::process::ExitCode;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Exit {
     /// Done; for `plan`: there is nothing to do.
-    Success,
+    Success = 0,
     /// It failed.
-    Failure,
+    Failure = 1,
     /// `plan`: there is something to do; `show --diff`: something changed.
-    Changes,
+    Changes = 2,
     /// `wait` and `apply --wait`: everything came to rest, and not every migration is committed; `sync --wait`: a table is not in step;
     /// `verify`, `compare`: a table is not equal; `cutover`: the tables are not handed over.
-    NotCommitted,
+    NotCommitted = 3,
     /// `audit verify`: something was altered or left out.
-    Altered,
+    Altered = 4,
     /// `wait --timeout`: the time is up.
-    TimedOut,
+    TimedOut = 5,
     /// Wrong arguments (`EX_USAGE` of BSD's sysexits).
-    Usage,
+    Usage = 64,
 }
 
 /// The end of `skein help`.
@@ -43,15 +43,7 @@ Only a terminal gets colours; NO_COLOR=1 turns them off.";
 
 impl From<Exit> for ExitCode {
     fn from(exit: Exit) -> Self {
-        Self::from(match exit {
-            Exit::Success => 0,
-            Exit::Failure => 1,
-            Exit::Changes => 2,
-            Exit::NotCommitted => 3,
-            Exit::Altered => 4,
-            Exit::TimedOut => 5,
-            Exit::Usage => 64,
-        })
+        Self::from(exit as u8)
     }
 }
 

@@ -220,5 +220,5 @@ fn section(title: &str, lines: &[String]) -> String {
         return String::new();
     }
     let items: String = lines.iter().map(|line| output::hanging("  - ", line)).collect();
-    format!("\n{}\n{items}", output::bold(title))
+    output::titled(title, &items)
 }

@@ -52,11 +52,7 @@ fn show(event: &Event) -> Result<()> {
             let head = format!("{index:>7}  {}  {kind:<20}  ", output::time(*at_millis));
             output::print(&output::hanging(&head, &format!("{what}  ({actor})")))
         }
-        Format::Json => output::line(event),
-        Format::Yaml => {
-            output::print("---\n")?;
-            output::document(event).map(drop)
-        }
+        Format::Json | Format::Yaml => output::streamed(event),
     }
 }
 

@@ -90,7 +90,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>) -> Result
     }
     let totals = PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals };
     let has_failures = totals.refused > 0 || behind.iter().any(|table| table.problem.is_some());
-    let tone = if has_failures { Tone::Bad } else { Tone::Good };
+    let tone = Tone::Bad.unless(!has_failures);
     let mut headline = format!("Plan: {}", verdict(&totals, warnings::counts(&published)));
     if revises && totals.ready == 0 && !changes_published {
         headline += " The policy or its selection of tables has changed.";

@@ -32,7 +32,7 @@ fn show(preview: &RowsPreview) -> Result<Exit> {
     if !output::document(preview)? {
         output::print(&render(preview))?;
     }
-    Ok(if preview.rows.iter().any(|row| row.fate == RowFate::Stops) { Exit::Failure } else { Exit::Success })
+    Ok(Exit::Failure.unless(preview.rows.iter().all(|row| row.fate != RowFate::Stops)))
 }
 
 pub(crate) fn render(preview: &RowsPreview) -> String {

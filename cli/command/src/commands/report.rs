@@ -9,7 +9,7 @@ use skein_protocol::notes::sentences_beside;
 use skein_protocol::report;
 
 use crate::client::Client;
-use crate::output::{self, Table, Tone, field, fitted};
+use crate::output::{self, Table, Tone, field, fitted, titled};
 
 const SHOWN_ANOMALIES: usize = 5;
 
@@ -55,8 +55,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         text += &field("note", 10, note);
     }
     if let Some(difference) = &report.difference {
-        text += &format!("\n{}\n", output::bold("first difference"));
-        text += &fitted(&format!("  {difference}\n"));
+        text += &titled("first difference", &fitted(&format!("  {difference}\n")));
     }
     if let Some(comparison) = &report.comparison {
         text += &format!("\n{}", sums("~SIDE", &comparison.sums, is_detailed));
@@ -70,12 +69,12 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
     }
     if report.table.is_some() && !report.anomalies.summary.is_empty() {
         let anomalies = super::migrations::anomalies::render(&report.anomalies, SHOWN_ANOMALIES);
-        text += &format!("\n{}\n{anomalies}", output::bold("anomalies"));
+        text += &titled("anomalies", &anomalies);
     }
     text.extend(report.traffic.as_ref().map(traffic));
     if !report.grants.is_empty() {
-        let head = output::bold("to give the source's grants on the new table");
-        text += &format!("\n{head}\n{}\n", output::sql(&report.grants.join("\n")));
+        text +=
+            &titled("to give the source's grants on the new table", &(output::sql(&report.grants.join("\n")) + "\n"));
     }
     if batches {
         let mut table = Table::new(&["BATCH", "?>READ", "?>KEPT", ">WRITTEN", "CHECKSUM EXPECTED", "CHECKSUM FOUND"]);
@@ -97,16 +96,11 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         }
     }
     if is_detailed && let Some(proof) = &report.outsider {
-        text += &format!(
-            "\n{}\n{}\n",
-            output::bold("to check with Spark on the legacy cluster"),
-            output::sql(&proof.query)
-        );
+        text += &titled("to check with Spark on the legacy cluster", &(output::sql(&proof.query) + "\n"));
         text += &format!("must give {} and the sum {}\n", output::counted(proof.rows, "row"), proof.sum);
     }
     for hint in &report.readers {
-        let head = output::bold(&format!("to read it with {}", hint.reader));
-        text += &format!("\n{head}\n{}\n", output::reader(hint));
+        text += &titled(&format!("to read it with {}", hint.reader), &(output::reader(hint) + "\n"));
     }
     if is_detailed {
         text += &format!("\n{}", field("undo", 10, &report.undo));
@@ -119,14 +113,13 @@ fn traffic(traffic: &TrafficReport) -> String {
     for row in &traffic.connections {
         table.push(std::iter::once(row.connection.to_string()).chain(row.cells()));
     }
-    format!("\n{}\n{}{}\n", output::bold("requests and bytes"), table.render(), fitted(&traffic.note))
+    titled("requests and bytes", &(table.render() + &fitted(&traffic.note))) + "\n"
 }
 
 fn evidence(report: &Report, table: &TableEvidence, is_detailed: bool) -> String {
     let rows = &report.rows;
     let title = format!("evidence of {}", report.subject_of_evidence());
-    let mut text =
-        format!("\n{}\n{}", output::bold(&title), sums("~STEP", &rows.steps, is_detailed && !rows.skipped.checksums));
+    let mut text = titled(&title, &sums("~STEP", &rows.steps, is_detailed && !rows.skipped.checksums));
     text.extend(rows.accounts.iter().map(|(what, rows)| fitted(&format!("{what}: {rows}\n"))));
     if is_detailed {
         text += &fitted(&format!(
@@ -171,7 +164,7 @@ fn checks(checks: &[RuleCheck], is_detailed: bool) -> String {
 
 /// What the legacy engine said: in full where it differs.
 fn testimony(witness: &Testimony, is_detailed: bool) -> String {
-    let mut text = format!("\n{}\n{}\n", output::bold("witness"), fitted(&report::witness(witness)));
+    let mut text = titled("witness", &fitted(&report::witness(witness))) + "\n";
     if is_detailed && !witness.query.is_empty() {
         text += &output::sql(&witness.query);
         text.push('\n');

@@ -90,7 +90,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     let took = began.elapsed();
     let committed = status::count(&status, &[Phase::Committed]);
     let all = status::count(&status, &Phase::ALL);
-    let tone = if committed == all { Tone::Good } else { Tone::Bad };
+    let tone = Tone::Bad.unless(committed == all);
     output::verdict(tone, &format!("{committed} of {all} tables are published after {:.1} s.", took.as_secs_f64()))?;
     output::say_lines(&format!(
         "The first copies read {} rows, removed {} duplicates, and wrote {}.\nEach table was read back and checked before it was published.\n",

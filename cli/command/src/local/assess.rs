@@ -259,7 +259,7 @@ fn show(assessment: &Assessment) -> Result<()> {
     let others = totals.statuses.iter().filter(|(status, _)| !matches!(status, TableStatus::Ready | TableStatus::View));
     let others: Vec<String> = others.map(|(status, count)| format!("{}: {}", status.label(), number(*count))).collect();
     let others = if others.is_empty() { String::new() } else { format!(" ({})", others.join(", ")) };
-    let tone = if assessment.causes.is_empty() && totals.tables > 0 { Tone::Good } else { Tone::Attention };
+    let tone = Tone::Attention.unless(assessment.causes.is_empty() && totals.tables > 0);
     let views = totals.count(TableStatus::View);
     let tables = counted(totals.tables - views, "table");
     let verb = if ready == 1 { "is" } else { "are" };

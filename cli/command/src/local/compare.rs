@@ -175,7 +175,7 @@ fn show(mut reports: Vec<Report>, window: Option<&str>) -> Result<()> {
     }
     reports.sort_by_key(is_equal);
     let has_omissions = reports.iter().any(|report| !report.omissions.is_empty());
-    let tone = if has_omissions { Tone::Attention } else { Tone::Good };
+    let tone = Tone::Attention.unless(!has_omissions);
     output::verdict(if reports.iter().all(is_equal) { tone } else { Tone::Bad }, &verdict(&reports, window))?;
     let problems = output::section(&problems(&reports));
     output::tell(&problems);
@@ -227,7 +227,7 @@ fn sums(reports: &[Report]) -> Table {
             && let [(_, source), (_, target)] = comparison.sums[..]
         {
             let rows = if source == target && !comparison.findings.is_empty() { ", with equal checksums" } else { "" };
-            let tone = if is_equal(report) { Tone::Good } else { Tone::Bad };
+            let tone = Tone::Bad.unless(is_equal(report));
             let result = output::tinted(tone, &format!("{}{rows}", comparison.result.name()));
             let checksum = if output::is_verbose() { source.sum.to_string() } else { String::new() };
             table.row(&[name, &output::number(source.rows), &output::number(target.rows), &checksum, &result]);

@@ -50,7 +50,7 @@ pub(super) fn dry_run(client: &Client, source: &str, policy: &Policy, published:
         || json!({ "datasets": planned, "totals": totals, "published": earlier, "unusedMasks": remarks.unused_masks });
     if output::is_text() || !output::document(&answer())? {
         let plans = || planned.iter().filter_map(plan::ready);
-        let tone = if totals.refused == 0 { Tone::Good } else { Tone::Bad };
+        let tone = Tone::Bad.unless(totals.refused == 0);
         plan::print_verdict(tone, &format!("Dry run: {}", plan::summary(&totals).trim()), &remarks.unused_masks)?;
         let mut text = output::fitted(&understood::tables(source, names.iter()));
         let unchecked = "published earlier, and not checked in a dry run; a copy syncs and verifies published tables.";

@@ -222,3 +222,13 @@ pub(crate) fn by_key<K: Ord, V>(pairs: impl IntoIterator<Item = (K, V)>) -> BTre
 pub(crate) fn section(text: &str) -> String {
     if text.is_empty() { String::new() } else { format!("\n{text}") }
 }
+
+/// A bold title after an empty line, above `text`.
+pub(crate) fn titled(title: &str, text: &str) -> String {
+    format!("\n{}\n{text}", bold(title))
+}
+
+/// Prints one value of a stream, as a YAML document or a line of JSON.
+pub(crate) fn streamed(value: &dyn Serialize) -> Result<()> {
+    if format() == Format::Yaml { print(&format!("---\n{}", yaml(value)?)) } else { line(value) }
+}

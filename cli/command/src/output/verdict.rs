@@ -31,6 +31,11 @@ impl Tone {
         }
     }
 
+    /// This tone, or the good one if `is_good`.
+    pub(crate) fn unless(self, is_good: bool) -> Self {
+        if is_good { Self::Good } else { self }
+    }
+
     fn style(self) -> &'static str {
         match self {
             Self::Good => "32",

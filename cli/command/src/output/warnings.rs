@@ -15,8 +15,13 @@ use crate::output;
 /// The lines that the warnings of one kind may take.
 const WARNING_LINES: usize = 7;
 
-fn line(warning: &str) -> String {
+pub(crate) fn line(warning: &str) -> String {
     output::hanging("warning: ", warning)
+}
+
+/// Prints as many warnings as fit into `lines`.
+pub(crate) fn tell(lines: usize, warnings: &[String]) {
+    output::tell(&output::limited(lines, "warnings", warnings.iter().map(|warning| line(warning))));
 }
 
 /// Each warning once with its tables, in the order in which they first come.

@@ -38,11 +38,7 @@ pub(crate) fn run(client: &Client, policy: Option<&str>) -> Result<()> {
         Format::Table | Format::Csv => {
             repeat(PLAIN_INTERVAL, || output::say_lines(&Snapshot::take(client, policy)?.text()))
         }
-        Format::Json => repeat(INTERVAL, || output::line(&Snapshot::take(client, policy)?)),
-        Format::Yaml => repeat(INTERVAL, || {
-            output::print("---\n")?;
-            output::document(&Snapshot::take(client, policy)?).map(drop)
-        }),
+        Format::Json | Format::Yaml => repeat(INTERVAL, || output::streamed(&Snapshot::take(client, policy)?)),
     }
 }
 

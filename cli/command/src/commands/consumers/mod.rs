@@ -30,7 +30,7 @@ use skein_protocol::consumers::{Mapping, TableMapping};
 use crate::args::{CodeArgs, ConsumersCommand, TablesArgs};
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::output::{self, note};
+use crate::output::{self, Tone, note};
 use crate::{files, input};
 
 /// The tables that move, and the node that knows of them.
@@ -193,7 +193,7 @@ impl<'a> ScannedCode<'a> {
     fn read(client: impl Fn() -> Result<Client>, arguments: &'a CodeArgs) -> Result<Self> {
         let files = Files::read(Path::new(""), &arguments.paths)?;
         let tables = Tables::of(client, &arguments.tables)?;
-        show::warn(&files.warnings());
+        output::warnings::tell(4, &files.warnings());
         if arguments.report.is_some() && !tables.is_applied {
             bail!("--report needs an applied policy\nnext: give its name with --policy");
         }
@@ -254,7 +254,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             let shown = if *sarif {
                 output::line(&scan.sarif())
             } else {
-                show::scan(&scan, show::tone(scan.is_clean()), &show::standing(&scan))
+                show::scan(&scan, Tone::Attention.unless(scan.is_clean()), &show::standing(&scan))
             };
             // A closed pipe must not keep the views from the node.
             if code.arguments.report.is_some() {
@@ -283,7 +283,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                 note!("{verdict}");
             } else {
                 report::changed(files, &new).try_for_each(|(_, file)| file.save())?;
-                show::scan(&scan, show::tone(left == 0), &verdict)?;
+                show::scan(&scan, Tone::Attention.unless(left == 0), &verdict)?;
             }
             code.report(&scan)?;
             match diff {

@@ -17,7 +17,7 @@ use skein_trust::Authorities;
 use super::{Tables, findings, results_of, show};
 use crate::args::{CommitArgs, ForgeName};
 use crate::exit::Exit;
-use crate::output::{self, Table};
+use crate::output::{self, Table, Tone};
 use crate::{client, input};
 
 /// The repositories and their forge. One token serves one host.
@@ -163,13 +163,13 @@ pub(super) fn run(
     let is_delivered = failures.is_empty();
     if !output::document(&rows)? {
         let all = output::counted_as(repositories.len() as u64, "repository", "repositories");
-        output::verdict(show::tone(is_delivered), &format!("{} of {all} delivered", scans.len()))?;
+        output::verdict(Tone::Attention.unless(is_delivered), &format!("{} of {all} delivered", scans.len()))?;
     }
     output::tell(&output::findings(8, "failure", failures));
     if output::is_text() {
         output::print(&(show::cut(&table, "repositories") + &findings::questions(&scans)))?;
     }
-    show::warn(&warnings.borrow());
+    output::warnings::tell(4, &warnings.borrow());
     if is_delivered {
         tables.print_next_step();
     }

@@ -29,10 +29,6 @@ pub(super) fn standing(scan: &Scan) -> String {
     format!("{verdict}: {uses} in {}", counted(scan.files as u64, "file"))
 }
 
-pub(super) fn tone(is_good: bool) -> Tone {
-    if is_good { Tone::Good } else { Tone::Attention }
-}
-
 /// Prints a verdict, and the findings of `scan`.
 pub(super) fn scan(scan: &Scan, tone: Tone, verdict: &str) -> Result<()> {
     with_open(scan, tone, verdict, &scan.uses.iter().collect_vec())
@@ -57,7 +53,7 @@ pub(super) fn verification(old: &Scan, new: &Scan, is_edited: bool, is_proved: b
     if !is_edited {
         open.extend(old.uses.iter().filter(|one| one.consumer.state == ConsumerState::NeedsPerson));
     }
-    with_open(old, tone(is_proved), &verdict, &open)
+    with_open(old, Tone::Attention.unless(is_proved), &verdict, &open)
 }
 
 /// One line for each use.
@@ -114,7 +110,10 @@ pub(super) fn repositories(repositories: &[ScannedRepository]) -> Result<()> {
     let open = repositories.iter().filter(|one| is_open(one)).count();
     let all = output::counted_as(repositories.len() as u64, "repository", "repositories");
     let uses = states(repositories.iter().flat_map(|one| &one.scan.consumers));
-    output::verdict(tone(open == 0), &format!("{} of {all} moved: {uses}", repositories.len() - open))?;
+    output::verdict(
+        Tone::Attention.unless(open == 0),
+        &format!("{} of {all} moved: {uses}", repositories.len() - open),
+    )?;
     let mut table =
         Table::new(&["REPOSITORY", "?SCANNED", ">EDITS", ">PEOPLE", ">FINE", ">MOVED", ">UNREAD", "~PULL REQUEST"]);
     for ScannedRepository { repository, at_millis, scan, .. } in repositories.iter().sorted_by_key(|one| !is_open(one))
@@ -146,9 +145,4 @@ fn unmoved_uses(repositories: &[ScannedRepository]) -> Table {
         table.row(&[&place(one), repository, &access(one), &one.label()]);
     }
     table
-}
-
-/// Prints the first few warnings.
-pub(super) fn warn(warnings: &[String]) {
-    output::tell(&output::limited(4, "warnings", warnings.iter().map(|one| output::hanging("warning: ", one))));
 }

@@ -5,11 +5,11 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use skein_protocol::usage::{MAX_FILE_BYTES, NOT_IMPORTED, TableUsage, UsageImportRow, day};
 
-use super::show::{cut, warn};
+use super::show::cut;
 use crate::args::{UsageCommand, UsageFileArgs};
 use crate::client::Client;
 use crate::input;
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, note, warnings};
 
 pub(crate) fn run(client: &Client, command: &UsageCommand) -> Result<()> {
     match command {
@@ -17,7 +17,7 @@ pub(crate) fn run(client: &Client, command: &UsageCommand) -> Result<()> {
             let row = import(client, connection, name, file, reading)?;
             if !output::document(&row)? {
                 output::say(&format!("{}\n", row.summary))?;
-                warn(&row.warnings);
+                warnings::tell(4, &row.warnings);
             }
         }
         UsageCommand::List => list(&client.get::<Vec<UsageImportRow>>("/v1/usage", &[])?)?,
@@ -78,7 +78,7 @@ fn list(rows: &[UsageImportRow]) -> Result<()> {
         ]);
     }
     output::print(cut(&table, "imports").trim_start_matches('\n'))?;
-    warn(&Vec::from_iter(rows.iter().flat_map(|row| row.warnings.clone())));
+    warnings::tell(4, &Vec::from_iter(rows.iter().flat_map(|row| row.warnings.clone())));
     Ok(())
 }
 
@@ -102,6 +102,6 @@ fn show(usage: &TableUsage) -> Result<()> {
     if usage.more > 0 {
         note!("and {} more", output::number(usage.more));
     }
-    warn(&usage.caveats);
+    warnings::tell(4, &usage.caveats);
     Ok(())
 }

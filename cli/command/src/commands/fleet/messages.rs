@@ -12,15 +12,14 @@ pub(crate) fn run(client: &Client, command: MessagesCommand) -> Result<Exit> {
     let MessagesCommand::Test { receiver } = command;
     let tests: MessageTests = client.post("/v1/messages/test", &MessageTest { receiver })?;
     let failed = tests.receivers.iter().any(|test| !test.delivered);
-    let exit = if failed { Exit::Failure } else { Exit::Success };
+    let exit = Exit::Failure.unless(!failed);
     if output::document(&tests)? {
         return Ok(exit);
     }
     if !tests.receivers.is_empty() {
         let delivered = tests.receivers.iter().filter(|test| test.delivered).count();
         let all = output::counted(tests.receivers.len() as u64, "receiver");
-        let tone = if failed { Tone::Bad } else { Tone::Good };
-        output::verdict(tone, &format!("The test message reached {delivered} of {all}."))?;
+        output::verdict(Tone::Bad.unless(!failed), &format!("The test message reached {delivered} of {all}."))?;
     }
     let mut table = Table::new(&["RESULT", "~RECEIVER", "~WHY"]);
     for test in &tests.receivers {

@@ -45,5 +45,5 @@ fn status(client: &Client) -> Result<Exit> {
             output::next("configure a data catalog", &["docs", "openlineage"]);
         }
     }
-    Ok(if rows.iter().any(|row| row.failure.is_some()) { Exit::Failure } else { Exit::Success })
+    Ok(Exit::Failure.unless(rows.iter().all(|row| row.failure.is_none())))
 }

@@ -159,8 +159,7 @@ pub(super) fn within_windows(verdict: &str, rows: &[MigrationRow]) -> String {
 
 /// Prints a verdict such as "2 of 3 tables in sync".
 pub(super) fn print_share(part: usize, all: usize, state: &str) -> Result<()> {
-    let tone = if part == all { Tone::Good } else { Tone::Attention };
-    output::verdict(tone, &format!("{} {state}", share(part, all)))
+    output::verdict(Tone::Attention.unless(part == all), &format!("{} {state}", share(part, all)))
 }
 
 fn explain_lag(behind: &MigrationRow) {

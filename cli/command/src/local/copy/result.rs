@@ -144,7 +144,7 @@ pub(super) fn show(
     folder: &Path,
 ) -> Result<Exit> {
     let (done, stopped): (Vec<_>, Vec<_>) = tables.iter().partition(|table| table.is_done());
-    let exit = if stopped.is_empty() && !done.is_empty() { Exit::Success } else { Exit::NotCommitted };
+    let exit = Exit::NotCommitted.unless(stopped.is_empty() && !done.is_empty());
     let removals: Vec<TableRemoval> = tables.iter().flat_map(CopiedTable::removals).collect();
     let masked_nothing =
         unused_masks.iter().map(|mask| format!("The mask of {} masked nothing: {}.", mask.column, mask.reason()));
@@ -165,7 +165,7 @@ pub(super) fn show(
     if done.iter().any(|table| !table.report.omissions.is_empty()) {
         caveats.push("The notes below list what was omitted or changed in reading.".to_owned());
     }
-    let tone = if caveats.is_empty() { Tone::Good } else { Tone::Attention };
+    let tone = Tone::Attention.unless(caveats.is_empty());
     let sentences = [vec![verdict(&done, &stopped)], caveats].concat();
     output::verdict(if stopped.is_empty() { tone } else { Tone::Bad }, &sentences.join(" "))?;
     output::print(&removals::details(&removals))?;
@@ -182,8 +182,8 @@ pub(super) fn show(
     output::print(&output::section(&listing(&done, lines)))?;
     output::print(&output::section(&(remarks(tables, lines) + &understood::layout_warning(&sources))))?;
     let unusual = done.iter().filter(|table| !table.report.anomalies.causes.is_empty()).map(|table| {
-        let title = output::bold(&format!("anomalies of {}", table.row().target));
-        format!("\n{title}\n{}", anomalies::render(&table.report.anomalies, SHOWN_ANOMALIES))
+        let title = format!("anomalies of {}", table.row().target);
+        output::titled(&title, &anomalies::render(&table.report.anomalies, SHOWN_ANOMALIES))
     });
     output::print(&output::limited(PART_LINES, "tables with anomalies", unusual))?;
     if output::is_verbose() {

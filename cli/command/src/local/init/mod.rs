@@ -127,7 +127,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         output::verdict(Tone::Bad, &format!("{written}, but the check of a connection failed."))?;
         (Exit::Failure, "correct the configuration, start the node, and plan the policy")
     } else {
-        let tone = if warnings.is_empty() { Tone::Good } else { Tone::Attention };
+        let tone = Tone::Attention.unless(warnings.is_empty());
         output::verdict(tone, &format!("{written}. Source and target passed their checks."))?;
         (Exit::Success, "start the node, and plan the policy")
     };
@@ -149,11 +149,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         );
         output::tell(&output::hanging("note: ", &note));
     }
-    output::tell(&output::limited(
-        20,
-        "warnings",
-        warnings.iter().map(|warning| output::hanging("warning: ", warning)),
-    ));
+    output::warnings::tell(20, &warnings);
     output::tell(&format!(
         "\nnext: {purpose}\n  skein-node --config {} > {} 2>&1 &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}\n",
         quoted_path(&config_file),

@@ -15,7 +15,7 @@ use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{
     Condition, CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, MigrationRow, NextKind,
 };
-use skein_protocol::readiness::{ReadinessItem, ReadinessState};
+use skein_protocol::readiness::ReadinessState;
 
 use super::selection::{Selection, SkippedTable};
 use super::tasks::{handover, subject};
@@ -87,9 +87,7 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         print(&preview)?;
     } else if arguments.yes {
         let open = preview.readiness.iter().filter(|item| item.state == ReadinessState::Open);
-        let warning =
-            |item: &ReadinessItem| output::hanging("warning: ", &format!("\"{}\" is open: {}", item.name, item.cure));
-        output::tell(&output::limited(8, "warnings", open.map(warning)));
+        warnings::tell(8, &open.map(|item| format!("\"{}\" is open: {}", item.name, item.cure)).collect_vec());
     } else {
         note!("{}", verdict(&preview));
         output::tell(&text(&preview));

@@ -157,7 +157,7 @@ pub(crate) fn findings(dataset: &TableName, report: &VerificationReport) -> Stri
     let block = |Finding { partition, what, cause, columns, samples, .. }: &Finding| {
         let place =
             partition.as_ref().map_or_else(|| dataset.to_string(), |partition| format!("{dataset} {partition}"));
-        let mut text = format!("\n{}\n{}", output::bold(&one_line(&place)), field("  found", 10, what));
+        let mut text = output::titled(&one_line(&place), &field("  found", 10, what));
         if !columns.is_empty() {
             text += &field("  columns", 10, &columns.join(", "));
         }
