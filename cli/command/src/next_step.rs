@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use skein_model::problem::Problem;
-use skein_protocol::api::{FleetView, MigrationRow, NextKind, NextStep, Status};
+use skein_protocol::api::{FleetView, MigrationRow, NextKind, NextStep};
 
-use crate::client::{Client, Names, given};
+use crate::client::{Client, Names};
 use crate::output::{self, note};
 
 /// Prints a step. Without one, the list of tables is suggested.
@@ -43,7 +43,7 @@ pub(crate) fn read_of_table(client: &Client, table: &str) -> Option<NextStep> {
 }
 
 fn read_of_scope(client: &Client, policy: Option<&str>) -> Result<Option<NextStep>> {
-    Ok(client.get::<Status>("/v1/status", &given([("policy", &policy)]))?.next)
+    Ok(client.status(policy)?.next)
 }
 
 fn or_warning(read: Result<Option<NextStep>>) -> Option<NextStep> {

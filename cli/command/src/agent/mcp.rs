@@ -3,7 +3,6 @@
 //! No tool approves, cuts over, rolls back or accepts a proposal, and none edits a file.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use rmcp::model::{
@@ -15,7 +14,7 @@ use rmcp::{ErrorData, RoleServer, ServerHandler, ServiceExt};
 use serde_json::{Value, json};
 use skein_model::plan::Planned;
 use skein_protocol::api::{LintAnswer, encoded};
-use skein_protocol::assess::{AssessProgress, AssessRequest};
+use skein_protocol::assess::AssessRequest;
 use skein_terminal::{Stream, escaped_json, one_line};
 use tokio::io::{AsyncBufReadExt, BufReader, DuplexStream};
 
@@ -31,7 +30,6 @@ const INSTRUCTIONS: &str = "Skein migrates tables from Hive to Apache Iceberg by
 const JOB_INSTRUCTIONS: &str = include_str!("../../../../docs/migrate/coding-agents.md");
 /// Items of a list in an answer, which must fit a model's context.
 const LISTED: usize = 50;
-const INTERVAL: Duration = Duration::from_millis(100);
 /// The server waits when this much of its output is not printed yet.
 const UNPRINTED_BYTES: usize = 64 * 1024;
 const POLICY: (&str, &str) = ("policy", "The policy's text, in YAML");
@@ -179,19 +177,14 @@ pub(super) fn cut(mut document: Value, lists: &[&str]) -> Value {
 }
 
 fn assess(Server { client, .. }: &Server, given: &ToolArguments) -> Result<Value> {
-    let path = format!("/v1/connections/{}/assessment", encoded(given.text("connection")));
     let include = given.text("include").split([',', ' ']).filter(|pattern| !pattern.is_empty()).map(str::parse);
     let request = AssessRequest {
         include: include.collect::<Result<_, _>>()?,
         team: given.optional("team").map(str::to_owned),
         target: None,
     };
-    let mut progress: AssessProgress = client.post(&path, &request)?;
-    while !progress.is_done {
-        std::thread::sleep(INTERVAL);
-        progress = client.get(&path, &[])?;
-    }
-    Ok(cut(client.get(&format!("{path}.json"), &[])?, &["tables", "databases", "owners", "causes"]))
+    let assessment = crate::local::assess::await_result(client, &encoded(given.text("connection")), &request)?;
+    Ok(cut(assessment, &["tables", "databases", "owners", "causes"]))
 }
 
 fn plans(Server { client, .. }: &Server, given: &ToolArguments) -> Result<Value> {

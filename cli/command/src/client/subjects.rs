@@ -8,10 +8,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::text::nearest::nearest;
-use skein_protocol::api::{ActionAnswer, ApplyAnswer, MigrationDetail, MigrationRow, Page, PolicyDetail, PolicyRow};
+use skein_protocol::api::{
+    ActionAnswer, ApplyAnswer, MigrationDetail, MigrationRow, Page, PolicyDetail, PolicyRow, Status,
+};
 use skein_protocol::programme::InboxItem;
 
-use super::Client;
+use super::{Client, given};
 use crate::output::{self, one_line};
 
 /// The most tables among which the nearest name is searched.
@@ -25,6 +27,23 @@ pub(crate) fn is_table(word: &str) -> bool {
 }
 
 impl Client {
+    pub(crate) fn status(&self, policy: Option<&str>) -> Result<Status> {
+        self.get("/v1/status", &given([("policy", &policy)]))
+    }
+
+    /// Sends a request about `tables`, and keeps only those that were not refused.
+    pub(crate) fn post_for<R: Serialize>(
+        &self,
+        path: &str,
+        tables: &mut Vec<MigrationRow>,
+        request: impl Fn(Vec<MigrationId>) -> R,
+    ) -> Result<ActionAnswer> {
+        let answer = self.post_in_parts(path, tables, |part| request(ids(part)))?;
+        let refused = refused_ids(&answer);
+        tables.retain(|row| !refused.contains(&row.id));
+        Ok(answer)
+    }
+
     /// One migration, by its id or its table.
     pub(crate) fn migration(&self, name: impl Display) -> Result<MigrationDetail> {
         self.get(&format!("/v1/migrations/{name}"), &[])

@@ -20,7 +20,7 @@ struct StatusDocument<'a> {
 }
 
 pub(crate) fn run(client: &Client, policy: Option<&str>) -> Result<()> {
-    let status = get(client, policy)?;
+    let status = client.status(policy)?;
     let bottleneck = get_bottleneck(client, policy);
     if output::document(&StatusDocument { status: &status, bottleneck: bottleneck.as_ref() })? {
         return Ok(());
@@ -65,11 +65,6 @@ fn suggest_for_trouble(client: &Client, status: &Status) -> bool {
         _ => output::next("look at the fleet", &["fleet", "show"]),
     }
     true
-}
-
-/// The status of everything, or of one policy.
-pub(crate) fn get(client: &Client, policy: Option<&str>) -> Result<Status> {
-    client.get("/v1/status", &given([("policy", &policy)]))
 }
 
 /// No failure may hide the status, which people need most when the fleet is ill.

@@ -37,7 +37,7 @@ struct WaitResult<'a> {
 pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>) -> Result<Exit> {
     let (began, timeout) = (Instant::now(), timeout.map(Duration::from_secs));
     let client = &client.with_deadline(timeout);
-    let before = status::get(client, Some(policy))?;
+    let before = client.status(Some(policy))?;
     let mut status = final_status(client, policy, || timeout.is_some_and(|timeout| began.elapsed() >= timeout))?;
     let outdated = if at_rest(&status) { attention::with_old_rules(&client.current(), policy)? } else { Vec::new() };
     let lacks_masks = outdated.iter().any(|row| !row.unmasked.is_empty());
@@ -93,7 +93,7 @@ fn final_status(client: &Client, policy: &str, is_time_up: impl Fn() -> bool) ->
         if !at_rest(&seen) {
             return Ok(seen);
         }
-        let confirmed = status::get(&client.current(), Some(policy))?;
+        let confirmed = client.current().status(Some(policy))?;
         if at_rest(&confirmed) || is_time_up() {
             return Ok(confirmed);
         }
@@ -116,7 +116,7 @@ fn watch(
     let (mut interval, mut were_active) = (FIRST_INTERVAL, 0);
     let mut had_outage = false;
     loop {
-        let status = status::get(client, Some(policy))?;
+        let status = client.status(Some(policy))?;
         let has_outage = status.waiting_for_outages > 0;
         if has_outage && !had_outage {
             // On a terminal, the line of progress is cut off before the connection's error.

@@ -8,7 +8,6 @@ use anyhow::{Result, ensure};
 use crate::args::DemoArgs;
 use crate::client::Client;
 use crate::commands::fleet::demand;
-use crate::commands::status;
 use crate::commands::wait;
 use crate::output;
 use crate::progress::Progress;
@@ -38,7 +37,7 @@ pub(super) fn follow(client: &Client, policy: &str) -> Result<()> {
     let mut progress = Progress::new();
     let mut most_wanted = 1;
     loop {
-        let status = status::get(client, Some(policy))?;
+        let status = client.status(Some(policy))?;
         if wait::at_rest(&status) {
             return Ok(());
         }

@@ -10,10 +10,9 @@ use skein_protocol::consumers::SeenCommits;
 
 use super::in_phase;
 use crate::client::Client;
-use crate::commands::migrations::cutover::await_rest;
+use crate::commands::migrations::cutover::{await_rest, send};
 use crate::commands::migrations::tasks::retire::read_advice;
 use crate::commands::migrations::tasks::{handover, run_tasks};
-use crate::commands::status;
 use crate::output::{self, Tone, counted, counted_as};
 
 const REASON: &str = "a demonstration";
@@ -37,7 +36,7 @@ pub(super) fn cut_over(client: &Client, policy: &str) -> Result<()> {
     while let Some(decision) = cutover.waits_for {
         let commits = SeenCommits::confirming(&cutover.scans);
         let request = CutoverDecisionRequest { commits, ..CutoverDecisionRequest::new(decision, REASON) };
-        cutover = await_rest(client, client.post(&format!("/v1/cutovers/{}/decision", cutover.number), &request)?)?;
+        cutover = await_rest(client, send(client, cutover.number, &request)?)?;
     }
     if cutover.step != CutoverStep::Done {
         let why = cutover.problem.map_or(cutover.summary, |problem| problem.why);
@@ -92,7 +91,7 @@ pub(super) fn retire(client: &Client, policy: &str) -> Result<()> {
 }
 
 pub(super) fn show_result(client: &Client) -> Result<()> {
-    let Some(lake) = status::get(client, None)?.lake else { return Ok(()) };
+    let Some(lake) = client.status(None)?.lake else { return Ok(()) };
     let tables = counted(lake.tables, "Iceberg table");
     output::print("\n")?;
     output::verdict(Tone::Good, &format!("The lake now holds {} in {tables}.", counted(lake.rows, "row")))

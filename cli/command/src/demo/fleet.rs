@@ -13,7 +13,7 @@ use super::files::Layout;
 use super::node::{self, Joining, Node, detail};
 use crate::args::{Connection, DemoArgs, FleetInit};
 use crate::client::{Client, Names};
-use crate::commands::{self, fleet, wait};
+use crate::commands::{fleet, wait};
 use crate::output::{self, Table, note};
 use crate::progress::now_millis;
 
@@ -68,7 +68,7 @@ impl Fleet {
                     return self.kill(row, left).map(Some);
                 }
             }
-            let status = commands::status::get(&self.client, Some(policy))?;
+            let status = self.client.status(Some(policy))?;
             if wait::at_rest(&status) {
                 return Ok(None);
             }

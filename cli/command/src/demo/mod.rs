@@ -18,7 +18,7 @@ use anyhow::{Context, Result, bail};
 use skein_ledger::Phase;
 use skein_model::ids::NodeId;
 use skein_protocol::api::{ConnectionRow, MigrationRow, PlanDecision, Report};
-use skein_protocol::assess::{AssessRequest, TableStatus};
+use skein_protocol::assess::{AssessRequest, Assessment, TableStatus};
 
 use crate::args::DemoArgs;
 use crate::client::{Client, Names};
@@ -138,7 +138,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
 }
 
 fn assess(client: &Client) -> Result<()> {
-    let totals = crate::local::assess::await_result(client, "legacy", &AssessRequest::default())?.totals;
+    let Assessment { totals, .. } = crate::local::assess::await_result(client, "legacy", &AssessRequest::default())?;
     let ready = totals.count(TableStatus::Ready) + totals.count(TableStatus::Selected);
     let size = format!("{} in {}", output::bytes(totals.bytes), output::counted(totals.files, "file"));
     output::say(&format!("{ready} of {} tables can be copied as they are: {size}.\n", totals.tables))

@@ -11,7 +11,7 @@ use skein_protocol::api::{ApplyAnswer, Page, PolicyRow, ProposalDecision, Propos
 use super::files::Layout;
 use super::{approve, step};
 use crate::client::Client;
-use crate::commands::wait;
+use crate::commands::{status, wait};
 use crate::{agent, fixes, output};
 
 const NAME: &str = "shop-to-iceberg";
@@ -60,7 +60,7 @@ pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
     if client.get::<Page<PolicyRow>>("/v1/policies", &[("text", NAME.to_owned())])?.total == 0 {
         client.apply(POLICY, "a demonstration")?;
     }
-    let stuck = wait::until(client, NAME, wait::at_rest)?.phases.get(&Phase::Quarantined).copied().unwrap_or(0);
+    let stuck = status::count(&wait::until(client, NAME, wait::at_rest)?, &[Phase::Quarantined]);
     let (began, mut rows) = (Instant::now(), Vec::<ProposalRow>::new());
     while rows.len() < stuck as usize {
         if began.elapsed() > PATIENCE {
@@ -89,6 +89,6 @@ pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
     }
     wait::until(client, NAME, wait::at_rest)?;
     approve(client, NAME)?;
-    let published = wait::until(client, NAME, wait::at_rest)?.phases.get(&Phase::Committed).copied().unwrap_or(0);
+    let published = status::count(&wait::until(client, NAME, wait::at_rest)?, &[Phase::Committed]);
     output::say(&format!("With the fixes accepted, {published} of the {} tables are published.\n", TABLES.len()))
 }

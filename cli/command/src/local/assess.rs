@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use serde::de::DeserializeOwned;
 use serde_json::json;
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::ConnectionName;
@@ -206,7 +207,11 @@ fn policy_file(folder: &Path, policy: &WavePolicy) -> PathBuf {
 }
 
 /// Starts an assessment, and shows its progress until it has a result.
-pub(crate) fn await_result(client: &Client, connection: &str, request: &AssessRequest) -> Result<Assessment> {
+pub(crate) fn await_result<T: DeserializeOwned>(
+    client: &Client,
+    connection: &str,
+    request: &AssessRequest,
+) -> Result<T> {
     let path = format!("/v1/connections/{connection}/assessment");
     let mut seen: AssessProgress = client.post(&path, request)?;
     let mut progress = Progress::new();
@@ -228,7 +233,7 @@ fn assess(client: &Client, connection: &str, arguments: &AssessArgs) -> Result<A
     let path = format!("/v1/connections/{connection}/assessment");
     let target = arguments.target.clone().map(ConnectionName);
     let request = AssessRequest { include: arguments.reading.include.clone(), team: arguments.team.clone(), target };
-    let assessment = await_result(client, connection, &request)?;
+    let assessment: Assessment = await_result(client, connection, &request)?;
     if let Some(file) = &arguments.html {
         write(file, &client.get_text(&format!("{path}.html"), &[])?)?;
     }

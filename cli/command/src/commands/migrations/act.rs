@@ -3,7 +3,6 @@
 use std::io::IsTerminal;
 
 use anyhow::Result;
-use skein_model::ids::MigrationId;
 use skein_model::shown;
 use skein_protocol::api::{
     Action, ActionAnswer, ActionRequest, MigrationRow, Preview, PreviewRequest, RefusedAction, Verb,
@@ -12,7 +11,7 @@ use skein_protocol::api::{
 use super::outcome::await_ends;
 use super::selection::{Selection, SkippedTable, WithSkipped, skipped_text};
 use crate::args::ActionArgs;
-use crate::client::{Client, ITEMS_PER_REQUEST};
+use crate::client::{Client, ITEMS_PER_REQUEST, ids};
 use crate::exit::Exit;
 use crate::input::require_consent;
 use crate::next_step;
@@ -43,10 +42,10 @@ pub(super) fn carry_out(
         note!("resume copies nothing, so these rows stay missing");
     }
     let verb = Verb::from(action).as_str();
-    let ids: Vec<MigrationId> = chosen.iter().map(|row| row.id).collect();
+
     let ends = matches!(action, Action::Cancel | Action::Rollback);
     // Scripts that end one migration have never been asked.
-    let asks = ids.len() > 1 || (ends && std::io::stdin().is_terminal());
+    let asks = chosen.len() > 1 || (ends && std::io::stdin().is_terminal());
     let question = match chosen {
         [row] => format!("{verb} {}?", row.dataset),
         several => format!("{verb} {} tables?", several.len()),
@@ -55,9 +54,9 @@ pub(super) fn carry_out(
         tell_effect(client, action.into(), chosen)?;
     }
     require_consent(&question, !asks || arguments.yes)?;
-    let mut whole = client.post_in_parts("/v1/actions", &ids, |part| ActionRequest {
+    let mut whole = client.post_in_parts("/v1/actions", chosen, |part| ActionRequest {
         action,
-        migrations: part.to_vec(),
+        migrations: ids(part),
         seen: Vec::new(),
         reason: arguments.reason.clone(),
     })?;
@@ -71,7 +70,7 @@ pub(super) fn carry_out(
 /// Prints what an action would do to these tables, in the node's words.
 pub(super) fn tell_effect(client: &Client, action: Verb, rows: &[MigrationRow]) -> Result<()> {
     for part in rows.chunks(ITEMS_PER_REQUEST) {
-        let request = PreviewRequest { action, migrations: part.iter().map(|row| row.id).collect(), filter: None };
+        let request = PreviewRequest { action, migrations: ids(part), filter: None };
         let Preview { effect, .. } = client.post("/v1/actions/preview", &request)?;
         note!("{effect}");
     }

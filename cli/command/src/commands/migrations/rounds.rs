@@ -15,7 +15,7 @@ use super::list::brief_table;
 use super::outages::OutageNotices;
 use super::selection::{Selection, WithSkipped, read_again, skipped_text, unless_published};
 use crate::args::Choice;
-use crate::client::{Client, ids, refused_ids};
+use crate::client::Client;
 use crate::commands::wait::poll_interval;
 use crate::exit::Exit;
 use crate::next_step;
@@ -181,9 +181,7 @@ pub(crate) fn request(
     mut chosen: Vec<MigrationRow>,
     wait: bool,
 ) -> Result<(Vec<MigrationRow>, ActionAnswer)> {
-    let answer = client.post_in_parts("/v1/sync", &chosen, |part| SyncRequest { migrations: ids(part) })?;
-    let refused = refused_ids(&answer);
-    chosen.retain(|row| !refused.contains(&row.id));
+    let answer = client.post_for("/v1/sync", &mut chosen, |migrations| SyncRequest { migrations })?;
     if wait {
         // Only the syncs that were requested by now are awaited.
         let mut wanted = BTreeMap::new();

@@ -249,7 +249,7 @@ impl CopyJob<'_> {
         let gone = anew::gone(client, selected(client, policy)?)?;
         if !gone.is_empty() {
             anew::roll_back(client, &gone, "gone from the catalog, and copied again")?;
-            let kept: BTreeSet<_> = copy(client, ledger, self)?.earlier.iter().map(|row| row.id).collect();
+            let kept: BTreeSet<_> = ids(&copy(client, ledger, self)?.earlier);
             rechecks.retain(|id, _| kept.contains(id));
         }
         Ok((rechecks, unused_masks))

@@ -131,7 +131,7 @@ fn read(client: &Client, number: u64) -> Result<CutoverView> {
     client.get(&format!("/v1/cutovers/{number}"), &[])
 }
 
-fn send(client: &Client, number: u64, request: &CutoverDecisionRequest) -> Result<CutoverView> {
+pub(crate) fn send(client: &Client, number: u64, request: &CutoverDecisionRequest) -> Result<CutoverView> {
     client.post(&format!("/v1/cutovers/{number}/decision"), request)
 }
 

@@ -14,7 +14,7 @@ use skein_protocol::api::{HandoverStatus, MigrationRow, RefusedAction};
 use super::rounds::await_tables;
 use super::selection::{Selection, unless_published};
 use crate::args::Choice;
-use crate::client::{Client, ids, refused_ids};
+use crate::client::Client;
 use crate::input::require_consent;
 use crate::output;
 
@@ -32,9 +32,7 @@ pub(crate) fn run_tasks<T: Serialize>(
     mut tables: Vec<MigrationRow>,
     request: impl Fn(Vec<MigrationId>) -> T,
 ) -> Result<TaskOutcome> {
-    let answer = client.post_in_parts(path, &tables, |part| request(ids(part)))?;
-    let refused = refused_ids(&answer);
-    tables.retain(|row| !refused.contains(&row.id));
+    let answer = client.post_for(path, &mut tables, request)?;
     let mut outcome = await_tasks(client, tables)?;
     outcome.refused.extend(answer.refused);
     Ok(outcome)
