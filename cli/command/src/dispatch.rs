@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 use skein_protocol::api::Action;
 
-use crate::args::{ApplyArgs, Arguments, Choice, Command, Connection};
+use crate::args::{Arguments, Choice, Command, Connection};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
 use crate::commands::migrations::act::Then;
@@ -92,13 +92,6 @@ fn call(
     outcome.map_err(|error| resolver.with_correction(error))
 }
 
-fn apply(client: &Client, ledger: Option<&LedgerFolder>, arguments: &ApplyArgs) -> Result<Exit> {
-    policy::apply(client, arguments, |text| match ledger {
-        Some(ledger) => state::with_settings(client, ledger, &text),
-        None => Ok(text),
-    })
-}
-
 fn execute(
     command: Command,
     ledger: Option<&LedgerFolder>,
@@ -131,7 +124,12 @@ fn execute(
         Command::Show { migration, rows: Some(rows), .. } => {
             return preview::of_migration(&client()?, &migration, rows);
         }
-        Command::Apply(arguments) => return apply(&client()?, ledger, &arguments),
+        Command::Apply(arguments) => {
+            return policy::apply(&client()?, &arguments, |client, text| match ledger {
+                Some(ledger) => state::with_settings(client, ledger, &text),
+                None => Ok(text),
+            });
+        }
         Command::Approve { choice, plan, reason, yes } => {
             let options =
                 decide::Options { approve: true, plan: plan.as_deref(), reason: &reason, yes, then: Then::Wait };

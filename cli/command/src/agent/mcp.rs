@@ -161,7 +161,7 @@ impl ToolArguments {
     }
 
     fn query(&self, names: &[&'static str]) -> Vec<(&'static str, String)> {
-        names.iter().map(|name| (*name, self.text(name).to_owned())).filter(|(_, value)| !value.is_empty()).collect()
+        names.iter().filter_map(|name| Some((*name, self.optional(name)?.to_owned()))).collect()
     }
 }
 
@@ -221,13 +221,9 @@ impl McpTool {
             .chain(self.optional)
             .map(|(name, about)| (*name, json!({ "type": "string", "description": about })));
         let required: Vec<&str> = self.required.iter().map(|(name, _)| *name).collect();
-        let schema = [
-            ("type", json!("object")),
-            ("properties", described.collect()),
-            ("required", json!(required)),
-            ("additionalProperties", json!(false)),
-        ];
-        let schema: JsonObject = schema.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+        let schema = rmcp::model::object(json!({
+            "type": "object", "properties": described.collect::<Value>(), "required": required, "additionalProperties": false,
+        }));
         Tool::new(self.name, self.about, Arc::new(schema))
             .annotate(ToolAnnotations::new().read_only(!matches!(self.name, "apply" | "verify")))
     }

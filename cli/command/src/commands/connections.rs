@@ -9,7 +9,7 @@ use skein_model::ids::ConnectionName;
 use skein_protocol::api::{ConnectionRow, Page, SourceTable};
 
 use crate::args::ConnectionsArgs;
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::exit::Exit;
 use crate::output::{self, Table, Tone, note};
 
@@ -116,10 +116,7 @@ fn list(client: &Client) -> Result<Exit> {
 }
 
 fn tables(client: &Client, connection: &str, (text, free): (Option<String>, bool), limit: u32) -> Result<Exit> {
-    let mut query: Vec<(&str, String)> = text.map(|text| ("text", text)).into_iter().collect();
-    if free {
-        query.push(("free", "true".to_owned()));
-    }
+    let query = given([("text", &text), ("free", &free.then(|| "true".to_owned()))]);
     let page: Page<SourceTable> = client.pages(&format!("/v1/connections/{connection}/tables"), &query, limit)?;
     if output::document(&page)? {
         return Ok(Exit::Success);

@@ -138,8 +138,8 @@ fn topic_of(path: &str) -> &str {
 }
 
 fn find(name: &str) -> Option<&'static str> {
-    if let Some(code) = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name)) {
-        return Some(error_page(*code));
+    if let Some(code) = Code::named(&name.to_ascii_uppercase()) {
+        return Some(error_page(code));
     }
     let page = PAGES.iter().find(|page| page.topics().any(|topic| topic.eq_ignore_ascii_case(name)))?;
     Some(page.text)
@@ -151,9 +151,9 @@ fn error_page(code: Code) -> &'static str {
 }
 
 pub(crate) fn explain(name: &str) -> Result<()> {
-    let code = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name));
+    let code = Code::named(&name.to_ascii_uppercase());
     let code = code.with_context(|| format!("{name:?} is not an error code; `skein docs errors` lists them"))?;
-    output::print(&output::page(error_page(*code)))
+    output::print(&output::page(error_page(code)))
 }
 
 pub(crate) fn schema() -> Result<()> {

@@ -57,7 +57,7 @@ pub(crate) fn lint(file: &Path, complete: fn(&str) -> Option<String>) -> Result<
 pub(crate) fn apply(
     client: &Client,
     arguments: &ApplyArgs,
-    complete: impl FnOnce(String) -> Result<String>,
+    complete: impl FnOnce(&Client, String) -> Result<String>,
 ) -> Result<Exit> {
     let &ApplyArgs { ref file, wait, no_wait, ref reason, .. } = arguments;
     let key = arguments.idempotency_key.as_deref();
@@ -71,7 +71,7 @@ pub(crate) fn apply(
     } else {
         lacking.iter().for_each(|fix| fix.suggest(file));
     }
-    let text = complete(text)?;
+    let text = complete(client, text)?;
     // With a key the request may go on to another node, whatever became of it at the first.
     let own = key.is_none().then(fresh_key).transpose()?;
     let answer: ApplyAnswer =

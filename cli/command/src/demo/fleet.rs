@@ -259,7 +259,7 @@ fn begin(layout: &Layout, number: u32, slots: usize, scaling: &str, first: Optio
 /// Starts a node again that has its place in the fleet.
 fn again(layout: &Layout, number: u32) -> Result<Node> {
     let path = layout.config(number);
-    let text = std::fs::read_to_string(&path).with_context(|| format!("{} cannot be read", path.display()))?;
+    let text = std::fs::read_to_string(&path).with_context(|| crate::files::unreadable(&path))?;
     let listen =
         text.lines().find_map(|line| line.strip_prefix("  listen: ")).context("the configuration has no listen")?;
     let node = node::start(layout, number, listen, None)?;

@@ -73,7 +73,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     if verbose {
         output::print(&policy)?;
     }
-    show_plan(client, &policy, verbose)?;
+    show_plan(client, &policy)?;
     let name = client.apply(&policy, "a demonstration")?.policy.0;
     wait::until(client, &name, |status| status::count(status, &[Phase::Queued, Phase::Preparation]) == 0)?;
     step("Approve, copy and prove");
@@ -116,7 +116,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     }
     // The nodes of a folder that an earlier release has made lack the connection.
     if client.get::<Vec<ConnectionRow>>("/v1/connections", &[])?.iter().any(|row| row.name.0 == "exports") {
-        stuck::mend(client, verbose)?;
+        stuck::mend(client)?;
     }
     if committed < all {
         return trouble(client, &name);
@@ -174,11 +174,13 @@ fn step(title: &str) {
     output::tell(&format!("\n{}\n", output::bold(&format!("== {title}"))));
 }
 
-fn show_plan(client: &Client, policy: &str, verbose: bool) -> Result<()> {
+fn show_plan(client: &Client, policy: &str) -> Result<()> {
     let (planned, totals, _) = commands::plan::planned(client, policy)?;
     output::say(&format!("{}\n", commands::plan::summary(&totals).trim()))?;
     output::print(&commands::plan::table(&planned))?;
-    if verbose && let Some(first) = planned.first() {
+    if output::is_verbose()
+        && let Some(first) = planned.first()
+    {
         step("One of the generated scripts");
         output::print(&commands::plan::whole(first))?;
     }

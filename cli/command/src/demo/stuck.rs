@@ -54,7 +54,7 @@ pub(super) fn write(layout: &Layout) -> Result<()> {
 }
 
 /// Applies their policy, and accepts the agent's proposals as a person would.
-pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
+pub(super) fn mend(client: &Client) -> Result<()> {
     step("Fix three other tables that are stuck");
     // Applying the first version again would undo what was accepted.
     if client.get::<Page<PolicyRow>>("/v1/policies", &[("text", NAME.to_owned())])?.total == 0 {
@@ -78,7 +78,7 @@ pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
         for row in &rows {
             output::print(&output::field(&format!("  {}", row.tables[0].table), 12, &row.summary))?;
         }
-        if verbose {
+        if output::is_verbose() {
             let detail = fixes::get(client, shown.number)?;
             output::print(&format!("\n{}", agent::render(&detail)))?;
         }

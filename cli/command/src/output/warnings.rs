@@ -15,7 +15,7 @@ use crate::output;
 /// The lines that the warnings of one kind may take.
 const WARNING_LINES: usize = 7;
 
-pub(crate) fn line(warning: &str) -> String {
+fn line(warning: &str) -> String {
     output::hanging("warning: ", warning)
 }
 

@@ -10,7 +10,7 @@ mod tests;
 mod view;
 
 use std::io::IsTerminal;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -54,25 +54,18 @@ fn live(client: &Client, policy: Option<&str>) -> Result<()> {
     // What is wrong from the start is said on the terminal as it is: a wrong token, no node.
     let first = Snapshot::take(client, policy)?;
     let (taken, snapshots) = channel();
-    let (stop, stopped) = channel();
     let (asked, wanted) = (client.clone(), policy.map(str::to_owned));
-    let asking = std::thread::spawn(move || ask(&asked, wanted.as_deref(), &taken, &stopped));
+    // The thread ends when the receiver is dropped. A call under way is not waited for.
+    std::thread::spawn(move || {
+        std::thread::sleep(INTERVAL);
+        while taken.send(Snapshot::take(&asked, wanted.as_deref())).is_ok() {
+            std::thread::sleep(INTERVAL);
+        }
+    });
     let mut terminal = ratatui::try_init().context("the terminal cannot be used; try -o json")?;
     let outcome = draw(&mut terminal, Screen::new(first), &snapshots);
     ratatui::restore();
-    drop(stop);
-    // A call under way is not waited for: the process ends.
-    drop(asking);
     outcome
-}
-
-/// Asks the nodes until nobody wants to know any more.
-fn ask(client: &Client, policy: Option<&str>, taken: &Sender<Result<Snapshot>>, stopped: &Receiver<()>) {
-    while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        if taken.send(Snapshot::take(client, policy)).is_err() {
-            return;
-        }
-    }
 }
 
 fn draw(terminal: &mut DefaultTerminal, mut screen: Screen, snapshots: &Receiver<Result<Snapshot>>) -> Result<()> {

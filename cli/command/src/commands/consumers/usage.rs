@@ -21,7 +21,7 @@ pub(crate) fn run(client: &Client, command: &UsageCommand) -> Result<()> {
             }
         }
         UsageCommand::List => list(&client.get::<Vec<UsageImportRow>>("/v1/usage", &[])?)?,
-        UsageCommand::Show { migration } => show(&of_table(client, migration)?)?,
+        UsageCommand::Show { migration } => show(&client.part_of(migration, "usage")?)?,
         UsageCommand::Forget { name, connection } => {
             let path = format!("/v1/connections/{connection}/usage");
             let left: Vec<UsageImportRow> = client.delete(&path, &[("import", name.clone())])?;
@@ -52,10 +52,6 @@ pub(crate) fn import(
     query.extend(reading.dates.as_deref().map(|order| ("dates", order)));
     query.extend(days.as_deref().map(|days| ("recentDays", days)));
     client.post_csv(&format!("/v1/connections/{connection}/usage"), &query, &bytes)
-}
-
-fn of_table(client: &Client, migration: &str) -> Result<TableUsage> {
-    client.part_of(migration, "usage")
 }
 
 fn list(rows: &[UsageImportRow]) -> Result<()> {

@@ -42,7 +42,6 @@ pub(super) fn carry_out(
         note!("resume copies nothing, so these rows stay missing");
     }
     let verb = Verb::from(action).as_str();
-
     let ends = matches!(action, Action::Cancel | Action::Rollback);
     // Scripts that end one migration have never been asked.
     let asks = chosen.len() > 1 || (ends && std::io::stdin().is_terminal());

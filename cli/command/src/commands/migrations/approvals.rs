@@ -212,7 +212,7 @@ fn table(rows: &[ApprovalRow]) -> String {
 
 /// Shows what changed since an earlier plan: by default the one that was approved last.
 pub(crate) fn difference(client: &Client, migration: &str, from: &str) -> Result<Exit> {
-    let query: Vec<(&str, String)> = if from.is_empty() { Vec::new() } else { vec![("from", from.to_owned())] };
+    let query = given([("from", &(!from.is_empty()).then_some(from))]);
     let difference: PlanDifference = client.get(&format!("/v1/migrations/{migration}/difference"), &query)?;
     if !output::document(&difference)? {
         if difference.is_same() {

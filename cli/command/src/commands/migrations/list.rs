@@ -148,8 +148,7 @@ fn status(row: &MigrationRow) -> String {
     let waits = row.condition.needs_person() && row.problem.is_none() && row.condition != Condition::Approval;
     let cause =
         if waits { Some(row.condition.as_str().replace('-', " ")) } else { row.problem.map(|code| code.to_string()) };
-    let parts = [cause, lag];
-    Vec::from_iter(parts.into_iter().flatten()).join(", ")
+    Vec::from_iter(cause.into_iter().chain(lag)).join(", ")
 }
 
 /// One line for each migration, with its run and batches.

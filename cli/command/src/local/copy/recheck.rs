@@ -57,29 +57,27 @@ pub(super) fn run(client: &Client, tables: Vec<MigrationRow>, reads_rows: bool) 
         notes: Default::default(),
     };
     let mut rechecks: Rechecks = tables.iter().map(|row| (row.id, unchecked(row))).collect();
+    let rounds_before = rounds::round_counts(&tables);
+    let (mut open, answer) = rounds::request(client, tables, true)?;
+    for row in &open {
+        let Some(recheck) = rechecks.get_mut(&row.id) else { continue };
+        for round in rounds::rounds_after(client, row, rounds_before[&row.id])? {
+            recheck.events.extend(changes(&round));
+            recheck.notes.add_new(&round.notes);
+            if round.removal.is_some() {
+                recheck.removals.push(round);
+            }
+        }
+        recheck.notes = sorted(std::mem::take(&mut recheck.notes));
+    }
     let mut record = |id: MigrationId, checked: Checked, event: Option<String>| {
         rechecks.entry(id).and_modify(|recheck| {
             recheck.checked = checked;
             recheck.events.extend(event);
         });
     };
-    let rounds_before = rounds::round_counts(&tables);
-    let (mut open, answer) = rounds::request(client, tables, true)?;
     for refused in answer.refused {
         record(refused.migration, Checked::Nothing, Some(format!("not checked: {}", refused.problem.why)));
-    }
-    let mut notes: BTreeMap<MigrationId, Notes> = BTreeMap::new();
-    let mut removals: BTreeMap<MigrationId, Vec<RoundRow>> = BTreeMap::new();
-    for row in &open {
-        for round in rounds::rounds_after(client, row, rounds_before[&row.id])? {
-            for change in changes(&round) {
-                record(row.id, Checked::Failed, Some(change));
-            }
-            notes.entry(row.id).or_default().add_new(&round.notes);
-            if round.removal.is_some() {
-                removals.entry(row.id).or_default().push(round);
-            }
-        }
     }
     // A sync pauses a table that has rows of others, so a repair removes none.
     open.retain(|row| row.phase == Phase::Committed);
@@ -101,10 +99,6 @@ pub(super) fn run(client: &Client, tables: Vec<MigrationRow>, reads_rows: bool) 
                 open.push(row);
             }
         }
-    }
-    for (id, recheck) in &mut rechecks {
-        recheck.removals = removals.remove(id).unwrap_or_default();
-        recheck.notes = sorted(notes.remove(id).unwrap_or_default());
     }
     Ok(rechecks)
 }

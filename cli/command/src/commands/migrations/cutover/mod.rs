@@ -182,11 +182,11 @@ fn suggest_after_preview(client: &Client, preview: &CutoverView, tables: &[Migra
     let step = if preview.problem.is_none() {
         next_step::matching(client, NextKind::CutOver, tables)
     } else {
-        let blocked = preview.tables.iter().filter(|table| table.problem.is_some()).count();
-        if (1..preview.tables.len()).contains(&blocked) {
+        let blocked = preview.tables.iter().filter(|table| table.problem.is_some()).collect_vec();
+        if (1..preview.tables.len()).contains(&blocked.len()) {
             note!("\nWith --skip-blocked, the other tables go ahead.");
         }
-        let blocked = preview.tables.iter().find(|table| table.problem.is_some()).or(preview.tables.first());
+        let blocked = blocked.first().copied().or(preview.tables.first());
         let step = blocked.and_then(|table| next_step::read_of_table(client, &table.migration.to_string()));
         // The node's step does not know the gates that only a preview judges. Their cures are printed above.
         step.filter(|step| step.kind != NextKind::CutOver)
