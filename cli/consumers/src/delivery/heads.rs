@@ -103,7 +103,7 @@ fn ask(git: &Git, arguments: &[&str]) -> Option<String> {
     Some(text)
 }
 
-/// The heads of the remote's default branch and of the scanned one. `None` if the remote cannot be asked.
+/// The heads of the remote's default branch and of the scanned one, in that order. `None` if the remote cannot be asked.
 #[must_use]
 pub fn remote_heads(scanned: &ScannedCommit) -> Option<Vec<BranchHead>> {
     // Another user may have recorded the address, so it is checked again, and is never an argument.
@@ -128,6 +128,13 @@ pub fn remote_heads(scanned: &ScannedCommit) -> Option<Vec<BranchHead>> {
         });
     }
     Some(heads)
+}
+
+/// Whether `scanned` descends from `earlier`, and that was of the remote's default branch. False if the remote cannot be asked.
+#[must_use]
+pub fn continues_default_branch(scanned: &ScannedCommit, earlier: &ScannedCommit) -> bool {
+    let is_default = |head: &BranchHead| earlier.branch.as_ref() == Some(&head.branch);
+    scanned.contains.contains(&earlier.id) && remote_heads(scanned).is_some_and(|heads| heads.first().is_some_and(is_default))
 }
 
 /// Fetches the commit at the head of `reference` for the id of its tree.

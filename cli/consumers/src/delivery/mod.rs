@@ -19,7 +19,7 @@ use commit::OwnCommit;
 pub use commit::{Author, CommitSettings, default_message};
 pub use forge::{Forge, ForgeKind, Repository};
 use git::Git;
-pub use heads::remote_heads;
+pub use heads::{continues_default_branch, remote_heads};
 pub use naming::RecordName;
 
 /// The environment variable with the forge's token.
@@ -48,6 +48,8 @@ pub enum Delivery {
 pub struct Delivered {
     /// What was done.
     pub done: Delivery,
+    /// The name of the default branch.
+    pub base: String,
     /// The scan of the default branch.
     pub scan: Scan,
     /// The code that will run: the branch of an open pull request, or else the default branch.
@@ -169,7 +171,7 @@ pub fn deliver(
         set_draft()?;
         let done = if has_edits || finished.is_some() { Delivery::LeftToPeople } else { Delivery::NothingToEdit };
         let recorded = of_checkout(if finished.is_some() { &new } else { &old })?;
-        return Ok(Delivered { done, scan: old, recorded, is_draft: is_draft && open.is_some(), refusal });
+        return Ok(Delivered { done, base, scan: old, recorded, is_draft: is_draft && open.is_some(), refusal });
     }
     // It becomes a draft before anything can fail, and ready only once it has the edits.
     let became_draft = is_draft && set_draft()?;
@@ -189,5 +191,5 @@ pub fn deliver(
         recorded.pull_request = Some(forge.open(repository, [branch, &base, title, &description], is_draft)?.request);
         Delivery::Opened
     };
-    Ok(Delivered { done, scan: old, recorded, is_draft, refusal: None })
+    Ok(Delivered { done, base, scan: old, recorded, is_draft, refusal: None })
 }

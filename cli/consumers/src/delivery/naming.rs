@@ -37,9 +37,10 @@ impl<'a> RecordName<'a> {
     /// The `given` name, or else the one that a person has given to this repository before, or else its remote's.
     /// Without a remote it is `place`: the folder or the address from which the code was read.
     ///
-    /// Two names that people have chosen are never merged, since they may stand for branches that both run.
+    /// Two names that people have chosen are never merged, since they may stand for branches that both run. For the same reason,
+    /// a record with an unmoved writer yields only to a scan of its own branch, or to one that `succeeds` its commit.
     #[must_use]
-    pub fn of(given: Option<&str>, place: &str, scan: &RepositoryScan, recorded: &'a [ScannedRepository]) -> Self {
+    pub fn of(given: Option<&str>, place: &str, scan: &RepositoryScan, recorded: &'a [ScannedRepository], succeeds: &dyn Fn(&ScannedCommit) -> bool) -> Self {
         let default = default_name(scan).unwrap_or_else(|| place.to_owned());
         let is_covered = |earlier: &&ScannedRepository| match (&scan.commit, &earlier.scan.commit) {
             (Some(own), Some(other)) if other.remote.is_some() => {
@@ -53,7 +54,14 @@ impl<'a> RecordName<'a> {
             let name = &one.repository;
             *name == default || name == place || name.starts_with('/') || default_name(&one.scan).as_ref() == Some(name)
         };
-        let (mut replaced, chosen): (Vec<_>, Vec<_>) = recorded.iter().filter(is_covered).partition(has_default_name);
+        let branch = scan.commit.as_ref().and_then(|own| own.branch.as_ref());
+        let is_continued = |other: &ScannedCommit| branch.is_some() && branch == other.branch.as_ref() || succeeds(other);
+        let hides_no_writer = |earlier: &&ScannedRepository| {
+            let has_unmoved_writer = earlier.scan.consumers.iter().any(|one| one.writes && !one.has_moved());
+            !has_unmoved_writer || earlier.scan.commit.as_ref().is_some_and(is_continued)
+        };
+        let yielding = recorded.iter().filter(is_covered).filter(hides_no_writer);
+        let (mut replaced, chosen): (Vec<_>, Vec<_>) = yielding.partition(has_default_name);
         let earlier = chosen.into_iter().exactly_one().ok().map(|one| one.repository.as_str());
         let name = given.or(earlier).unwrap_or(&default).to_owned();
         replaced.retain(|one| one.repository != name && !has_own_difference(one));
@@ -92,7 +100,7 @@ mod tests {
 
     /// The name, and then the replaced names.
     fn names(given: Option<&str>, scan: &RepositoryScan, recorded: &[ScannedRepository]) -> Vec<String> {
-        let found = RecordName::of(given, "/build", scan, recorded);
+        let found = RecordName::of(given, "/build", scan, recorded, &|_| false);
         [found.name].into_iter().chain(found.replaced.iter().map(|one| one.repository.clone())).collect()
     }
 
@@ -138,5 +146,27 @@ mod tests {
         let consumers = vec![Consumer { level: Some(ProofLevel::Differs), ..moved }];
         let differing = record(ETL_NAME, RepositoryScan { consumers, ..RepositoryScan::default() });
         assert_eq!(names(Some("etl"), &whole, &[differing]), ["etl"]);
+    }
+
+    #[test]
+    fn an_unmoved_writer_of_another_branch_keeps_its_record() {
+        let on = |branch: Option<&str>, state| {
+            let mut scan = scan(Some(ETL), &[]);
+            scan.commit.as_mut().unwrap().branch = branch.map(str::to_owned);
+            let writer = Consumer { writes: true, ..Consumer::new(TableName::new("d", "t"), "a.sql".to_owned(), state) };
+            RepositoryScan { consumers: vec![writer], ..scan }
+        };
+        let both = |scan: RepositoryScan| [record("etl", scan.clone()), record("/other/checkout", scan)];
+        let main = on(Some("main"), ConsumerState::Moved);
+        let release = both(on(Some("release"), ConsumerState::NeedsEdit));
+        assert_eq!(names(None, &main, &release), [ETL_NAME]);
+        assert_eq!(names(Some("main"), &main, &release), ["main"]);
+        assert_eq!(names(None, &on(None, ConsumerState::Moved), &both(on(None, ConsumerState::NeedsEdit))), [ETL_NAME]);
+
+        let unmoved_main = both(on(Some("main"), ConsumerState::NeedsEdit));
+        let edited = on(Some("iceberg"), ConsumerState::Moved);
+        assert_eq!(RecordName::of(None, "/build", &edited, &unmoved_main, &|_| true).name, "etl");
+        assert_eq!(names(None, &main, &unmoved_main), ["etl", "/other/checkout"]);
+        assert_eq!(names(None, &main, &both(edited)), ["etl", "/other/checkout"]);
     }
 }

@@ -101,9 +101,9 @@ impl Tables {
     }
 
     /// Records the scan of the code at `place`. Its other records go only afterwards, so that the cut-over always has one.
-    fn record(&self, given: Option<&str>, place: &str, mut scan: RepositoryScan) -> Result<()> {
+    fn record(&self, given: Option<&str>, place: &str, mut scan: RepositoryScan, succeeds: &dyn Fn(&ScannedCommit) -> bool) -> Result<()> {
         let recorded = self.recorded()?;
-        let RecordName { name, replaced } = RecordName::of(given, place, &scan, &recorded);
+        let RecordName { name, replaced } = RecordName::of(given, place, &scan, &recorded, succeeds);
         scan.pull_request = scan.pull_request.or_else(|| replaced.iter().find_map(|one| one.scan.pull_request.clone()));
         self.send(&json!({ "repository": name, "scan": scan }))?;
         replaced.iter().try_for_each(|one| self.send(&json!({ "repository": one.repository, "scan": null })))
@@ -210,7 +210,8 @@ impl<'a> ScannedCode<'a> {
         let (Some(given), Some(path)) = (&self.arguments.report, self.arguments.paths.first()) else { return Ok(()) };
         let folder = path.canonicalize().with_context(|| files::unreadable(path))?;
         let scan = RepositoryScan { commit: self.commit.clone(), ..scan.recorded(None) };
-        self.tables.record(given.as_deref(), &folder.to_string_lossy(), scan)
+        let succeeds = |earlier: &ScannedCommit| self.commit.as_ref().is_some_and(|own| skein_consumers::delivery::continues_default_branch(own, earlier));
+        self.tables.record(given.as_deref(), &folder.to_string_lossy(), scan, &succeeds)
     }
 }
 
@@ -418,6 +419,6 @@ pub(crate) fn demonstrate(client: &Client, policy: &str, folder: &Path) -> Resul
     let tables =
         Tables::of(|| Ok(client.clone()), &TablesArgs { policy: Some(policy.to_owned()), ..TablesArgs::default() })?;
     let scan = Scan::of(&Files::read(folder, &[".".into()])?, &tables.options);
-    tables.record(Some("consumers"), "", scan.recorded(None))?;
+    tables.record(Some("consumers"), "", scan.recorded(None), &|_| false)?;
     show::briefly(&scan)
 }

@@ -122,7 +122,9 @@ pub(super) fn run(
         let outcome = deliver(forge, repository, &commit, mergeable, &|files, finished| scan(&name, files, finished))
             .and_then(|delivered| {
                 if tables.is_applied {
-                    tables.record(None, &name, delivered.recorded.clone())?;
+                    // The delivery has just read both branches. Its clone is too shallow to show their history.
+                    let is_delivered = |branch: &String| *branch == delivered.base || *branch == commit.branch;
+                    tables.record(None, &name, delivered.recorded.clone(), &|earlier| earlier.branch.as_ref().is_some_and(is_delivered))?;
                 }
                 if let Some(why) = delivered.refusal {
                     bail!(why);
