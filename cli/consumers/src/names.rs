@@ -321,6 +321,11 @@ pub(crate) fn was_partitioned(table: &TableMapping) -> bool {
     table.columns.iter().any(|column| column.partition)
 }
 
+/// Whether only the new table has partitions. An overwrite in dynamic mode then keeps stale ones even if its query has rows.
+pub(crate) fn gains_partitions(table: &TableMapping) -> bool {
+    !was_partitioned(table) && !table.partitioning.is_empty()
+}
+
 /// Whether the new table has a column of this name.
 pub(crate) fn has_column(table: &TableMapping, name: &str) -> bool {
     table.new_columns.iter().any(|new| new.name.eq_ignore_ascii_case(name))

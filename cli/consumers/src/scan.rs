@@ -191,10 +191,10 @@ impl Scan {
         let set_aside = reading.set_aside.iter().map(|(at, reason)| (line(*at), *reason));
         self.set_aside.extend(aside::grouped(source.name, set_aside));
         for mut unit in reading.units {
-            self.relies_on_static_mode |= unit.rewrite.relies_on_default_mode && source.stated.mode.is_none();
             let first = self.uses.len();
             unit.rewrite.uses.sort_by_key(|one| one.range.start);
             for one in &unit.rewrite.uses {
+                self.relies_on_static_mode |= one.relies_on_default_mode && source.stated.mode.is_none();
                 self.uses.extend(findings(reader, &unit, one, line(one.range.start)));
             }
             let tables = repository.tables(unit.runner());

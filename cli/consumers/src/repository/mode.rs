@@ -2,7 +2,8 @@
 //!
 //! An overwrite that names its partition, or whose table had none, empties its target on Hive tables even if it has no rows. On
 //! Iceberg it does so only in static mode, which is Spark's default: in dynamic mode, an overwrite without rows commits nothing.
-//! So such a statement needs a `SET` exactly where the dynamic mode may be in force.
+//! So such a statement needs a `SET` where the dynamic mode may be in force. If only the new table has partitions, it always gets
+//! one, because the dynamic mode would keep stale partitions on every run.
 
 use itertools::Itertools;
 

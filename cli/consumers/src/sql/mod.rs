@@ -95,6 +95,8 @@ pub(crate) struct Use<'m> {
     pub(crate) lacks_database: bool,
     /// Whether it stands in a `FROM` clause without an alias.
     pub(crate) lacks_alias: bool,
+    /// Whether it is right only in Spark's default mode of overwriting, and does not set that mode.
+    pub(crate) relies_on_default_mode: bool,
     /// A description of the edits.
     pub(crate) changes: BTreeSet<String>,
     /// Why it needs a person.
@@ -123,8 +125,6 @@ pub(crate) struct Rewrite<'m> {
     pub(crate) remote: Vec<(usize, Edit)>,
     /// The value of [`MODE`] that it needs.
     pub(crate) mode: Option<&'static str>,
-    /// Whether it is right only in Spark's default mode, which nothing in the repository changes.
-    pub(crate) relies_on_default_mode: bool,
     /// A statement that must run before it.
     pub(crate) prelude: Option<String>,
     /// Whether the statement goes away.
@@ -162,6 +162,7 @@ impl<'m> Use<'m> {
             is_open: false,
             lacks_database: matches!(named, Named::Perhaps(_)),
             lacks_alias: false,
+            relies_on_default_mode: false,
             changes: BTreeSet::new(),
             obstacles: BTreeSet::new(),
             faults: BTreeSet::new(),

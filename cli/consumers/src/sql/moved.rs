@@ -9,7 +9,7 @@ use super::statement::{Insert, Removal, STAGE, Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::code::open_blocks;
 use crate::lexer::{Cursor, Span, Token, has_token};
-use crate::names::{Legacy, Tables, has_column, lost_name, old_column, partition_columns, was_partitioned};
+use crate::names::{Legacy, Tables, gains_partitions, has_column, lost_name, old_column, partition_columns, was_partitioned};
 use crate::repository::{DynamicReach, MODE, Runner};
 use crate::sql::doubt::{Doubt, DoubtKind};
 use crate::sql::rules::{self, computed_columns};
@@ -88,9 +88,12 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, read
         match site.tables.engine {
             LegacyEngine::Spark => {
                 check_overwrite(found, names_partition, site.known_mode());
-                let may_be_dynamic =
-                    site.known_mode().is_none() && site.session.dynamic_reach == DynamicReach::Everywhere;
-                if may_be_dynamic && names_partition && was_partitioned(table) {
+                let is_at_risk = match site.session.dynamic_reach {
+                    DynamicReach::Nowhere => false,
+                    DynamicReach::Programs => gains_partitions(table),
+                    DynamicReach::Everywhere => gains_partitions(table) || was_partitioned(table),
+                };
+                if is_at_risk && names_partition && site.known_mode().is_none() {
                     found.doubt(
                         DoubtKind::ClusterMode,
                         format!("{}, unless its session has that mode", keeps_old_rows()),
@@ -238,7 +241,7 @@ pub(crate) fn check_overwrite(found: &mut Use<'_>, names_partition: bool, mode: 
         (false, Some(_)) => found.object(erases),
         (false, None) => found.doubt(DoubtKind::ClusterMode, format!("{erases}, unless the cluster sets that mode")),
         (true, Some("dynamic")) => found.object(keeps_old_rows()),
-        (true, _) => {}
+        (true, _) => found.relies_on_default_mode = mode.is_none(),
     }
 }
 

@@ -11,7 +11,7 @@ use super::{Rewrite, Site, Use, early, moved};
 use crate::code::Code;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, Kind, Span};
-use crate::names::{Legacy, MOVED_MARK, has_same_shape, old_column, partition_columns, quoted};
+use crate::names::{Legacy, MOVED_MARK, gains_partitions, has_same_shape, old_column, partition_columns, quoted};
 use crate::repository::{DynamicReach, MODE};
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
 
@@ -364,10 +364,11 @@ impl<'m> Writer<'_, '_, 'm> {
 
     fn mode(&mut self, mode: &'static str, why: &str) {
         let session = self.site.session;
+        let is_default = session.mode.is_none() && session.dynamic_reach == DynamicReach::Nowhere;
         if session.is_mode_unknown {
             self.found.refuse(format!("a branch or a variable sets {MODE}, and it must overwrite {why}"));
-        } else if mode == "static" && session.mode.is_none() && session.dynamic_reach == DynamicReach::Nowhere {
-            self.rewrite.relies_on_default_mode = true;
+        } else if mode == "static" && is_default && !gains_partitions(self.found.table) {
+            self.found.relies_on_default_mode = true;
         } else if session.mode.as_deref() != Some(mode) {
             self.found.change(format!("overwrite {why}"));
             self.rewrite.mode = Some(mode);

@@ -194,3 +194,27 @@ fn a_command_that_gives_any_script_to_spark_answers_the_question_that_hives_sett
     assert_eq!(states(&options(), &[script, dag]), [NeedsEdit]);
     assert_eq!(states(&options(), &[script, dag, ("b.sh", "beeline -f $1")]), [NeedsPerson]);
 }
+
+#[test]
+fn a_table_that_gains_partitions_always_gets_the_static_mode() {
+    let mut options = options();
+    options.mapping.tables[2].partitioning = vec!["`id`".to_owned()];
+    options.mapping.tables[2].is_repartitioned = true;
+    let (_, new) = rewrite_with(&options, &[("a.sql", "INSERT OVERWRITE TABLE music.people SELECT 1, 2"), ON_SPARK]);
+    assert!(new[0].contains(&format!("SET {MODE}=static")), "{}", new[0]);
+
+    let moved = ("a.sql", "INSERT OVERWRITE TABLE lake.music_v2.people SELECT 1 AS id");
+    let dynamic = format!("{MODE} dynamic");
+    assert_eq!(states(&options, &[moved, ON_SPARK]), [Moved]);
+    assert_eq!(states(&options, &[moved, ("spark-defaults.conf", &dynamic), ON_SPARK]), [NeedsPerson]);
+}
+
+#[test]
+fn the_scan_names_its_assumption_for_a_moved_overwrite_without_a_set() {
+    let plain = ONE_PARTITION.replace("music.towns", "lake.music_v2.cities");
+    let wrapped = format!("SET {MODE}=static;\n{plain};\nRESET {MODE}");
+    for (job, is_assumed) in [(plain, true), (wrapped, false)] {
+        let scan = Scan::of(&files(&[("a.sql", &job), ON_SPARK]), &options());
+        assert_eq!(scan.relies_on_static_mode, is_assumed, "{job}");
+    }
+}
