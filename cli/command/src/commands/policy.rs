@@ -77,12 +77,14 @@ pub(crate) fn apply(
     let answer: ApplyAnswer =
         client.post_policy("/v1/policies", &[("reason", reason)], &text, key.or(own.as_deref()))?;
     if wait || asks {
-        show_applied(&answer);
         if asks {
+            output::before_consent(|| show_applied(&answer));
             on_interrupt(
                 "interrupted: the policy is applied, and its tables go on. The same command follows them again",
             )?;
             offer_approval(client, &answer.policy.0, reason)?;
+        } else {
+            show_applied(&answer);
         }
         return wait::run(client, &answer.policy.0, None);
     }

@@ -48,16 +48,19 @@ pub(crate) fn lines(diff: &PlanDiff) -> String {
     aligned(&diff.lines).concat()
 }
 
-/// The same within `most` lines. If they are too few, losses and masks come first, below a line that counts them.
+/// The same within `most` lines. If they are too few, removals and warnings come first and masks next, below a line that counts them.
 pub(crate) fn limited(most: usize, diff: &PlanDiff) -> String {
     let whole = lines(diff);
     if is_verbose() || whole.lines().count() <= most {
         return whole;
     }
-    let (losses, others): (Vec<_>, Vec<_>) = diff.lines.iter().cloned().partition(DiffLine::is_loss);
-    let count = counted_as(losses.len() as u64, "change removes, masks or risks", "changes remove, mask or risk");
-    let sum = if losses.is_empty() { String::new() } else { format!("  {count} data:\n") };
-    sum + &groups::limited(most.saturating_sub(1), "changes", aligned(&[losses, others].concat()))
+    let removes = |line: &DiffLine| matches!(line.sign, DiffSign::Removed | DiffSign::Warning);
+    let mut sorted = diff.lines.clone();
+    sorted.sort_by_key(|line| (!removes(line), !line.is_loss()));
+    let losses = sorted.partition_point(DiffLine::is_loss);
+    let count = counted_as(losses as u64, "change removes, masks or risks", "changes remove, mask or risk");
+    let sum = if losses == 0 { String::new() } else { format!("  {count} data:\n") };
+    sum + &groups::losses_first(most.saturating_sub(1), "changes", aligned(&sorted), sorted.partition_point(removes))
 }
 
 fn aligned(lines: &[DiffLine]) -> Vec<String> {
@@ -88,17 +91,23 @@ mod tests {
 
     use super::*;
 
+    fn change(sign: DiffSign, kind: DiffKind, name: String) -> DiffLine {
+        DiffLine { sign, kind, name, text: "changed".to_owned(), type_before: None, type_after: None, sql: None }
+    }
+
+    #[test]
+    fn removals_precede_masks_and_are_not_cut_before_a_consent() {
+        let masks = (0..25).map(|number| change(DiffSign::Changed, DiffKind::Mask, format!("masked{number}")));
+        let drops = (0..10).map(|number| change(DiffSign::Removed, DiffKind::Column, format!("dropped{number}")));
+        let diff = PlanDiff { lines: masks.chain(drops).collect() };
+        let shown = |text: String| ["dropped", "masked"].map(|name| text.matches(name).count());
+        assert_eq!(shown(groups::before_consent(|| limited(8, &diff))), [10, 0]);
+        assert_eq!(shown(limited(8, &diff)), [6, 0]);
+        assert_eq!(shown(limited(15, &diff)), [10, 3]);
+    }
+
     #[test]
     fn ten_thousand_different_diffs_fit_their_lines_with_the_one_mask_first() {
-        let change = |sign, kind, name: String| DiffLine {
-            sign,
-            kind,
-            name,
-            text: "changed".to_owned(),
-            type_before: None,
-            type_after: None,
-            sql: None,
-        };
         let table = |number: u32| {
             let kind = if number == 9_999 { DiffKind::Mask } else { DiffKind::Column };
             let name = TableName::new("db", format!("t{number}"));

@@ -2,6 +2,7 @@
 //!
 //! A command gives each part of its answer a number of lines, so that the parts add up to at most 40.
 
+use std::cell::Cell;
 use std::cmp::Reverse;
 use std::fmt::Display;
 
@@ -21,6 +22,18 @@ pub(crate) const LIST_LINES: usize = 34;
 const CAUSE_LINES: usize = 14;
 /// The width of the keys below a group's head.
 const KEYS: usize = 10;
+
+thread_local! {
+    static PRECEDES_CONSENT: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Renders a part of the answer that precedes a consent, in which [`losses_first`] cuts no loss.
+pub(crate) fn before_consent<T>(render: impl FnOnce() -> T) -> T {
+    let outer = PRECEDES_CONSENT.replace(true);
+    let rendered = render();
+    PRECEDES_CONSENT.set(outer);
+    rendered
+}
 
 /// The first names, and how many more there are: "a, b, c and 7 more".
 pub(crate) fn some_of(names: impl IntoIterator<Item: Display>) -> String {
@@ -55,6 +68,21 @@ pub(crate) fn limited(lines: usize, things: &str, blocks: impl IntoIterator<Item
     format!("{}and {left_out} more; --verbose shows all {all} {things}\n", blocks[..shown].concat())
 }
 
+/// Like [`limited`], where the first `losses` blocks remove data, warn or ask. Before a consent, these are shown whatever they take.
+pub(crate) fn losses_first(mut lines: usize, things: &str, blocks: Vec<String>, losses: usize) -> String {
+    if PRECEDES_CONSENT.get() {
+        lines = lines.max(blocks[..losses].concat().lines().count() + 1);
+    }
+    limited(lines, things, blocks)
+}
+
+/// The same for blocks that are all losses.
+pub(crate) fn only_losses(lines: usize, things: &str, blocks: impl IntoIterator<Item = String>) -> String {
+    let blocks = Vec::from_iter(blocks);
+    let losses = blocks.len();
+    losses_first(lines, things, blocks, losses)
+}
+
 /// Parts of an answer that share `lines`, each after an empty line. A part is told how many lines it may take.
 ///
 /// The shortest parts come first in the sharing, so that the long ones get the lines that those leave.
@@ -84,7 +112,7 @@ pub(crate) fn findings(lines: usize, noun: &str, found: impl IntoIterator<Item =
         [name] => fitted(&format!("{name}: {cause}\n")),
         _ => fitted(&format!("{}: {cause} ({})\n", counted(names.len() as u64, noun), some_of(&names))),
     };
-    limited(lines, "findings", largest_first(found).into_iter().map(entry))
+    only_losses(lines, "findings", largest_first(found).into_iter().map(entry))
 }
 
 /// One block for each cause of these problems, the most frequent first. `fate` is what happened: "refused".
@@ -187,5 +215,12 @@ mod tests {
         let text = sections(20, &[&rows(10_000), &rows(0), &rows(1), &rows(500)]);
         let heights = Vec::from_iter(text.trim_start().split("\n\n").map(|part| part.lines().count()));
         assert_eq!(heights, [8, 1, 8], "{text}");
+    }
+
+    #[test]
+    fn questions_are_grouped_and_not_cut_before_a_consent() {
+        let questions = || findings(3, "table", (0..100).map(|number| (word(number % 10), number)));
+        assert_eq!(before_consent(questions).lines().count(), 10);
+        assert_eq!(questions().lines().count(), 3);
     }
 }

@@ -28,7 +28,7 @@ use skein_terminal::{Stream, escaped_json, is_control, quoting_arguments};
 
 pub(crate) use code::{reader, shell, sql};
 pub(crate) use groups::{
-    LIST_LINES, by_cause, by_cause_within, explained, findings, items_to_read, largest_first, limited, sections,
+    LIST_LINES, before_consent, only_losses, by_cause, by_cause_within, explained, findings, items_to_read, largest_first, limited, sections,
     some_of, with_windows,
 };
 pub(crate) use losses::{losses_of_copy, losses_of_policies};

@@ -26,7 +26,7 @@ pub(crate) fn tell(lines: usize, warnings: &[String]) {
 
 /// Each warning once with its tables, in the order in which they first come.
 pub(crate) fn of_tables<'a>(pairs: impl IntoIterator<Item = (impl Display + Ord, &'a TableName)>) -> String {
-    output::limited(WARNING_LINES, "warnings", grouped(pairs))
+    output::only_losses(WARNING_LINES, "warnings", grouped(pairs))
 }
 
 fn grouped<'a>(pairs: impl IntoIterator<Item = (impl Display + Ord, &'a TableName)>) -> Vec<String> {
@@ -45,7 +45,7 @@ pub(crate) fn of_policy(warnings: &[String], published: &[PublishedTable]) -> St
     let changes = published.iter().flat_map(|table| PlanDiff::of_changes(&table.changes).lines);
     let mut seen = BTreeSet::new();
     let lines = changes.filter(|change| seen.insert(change.clone())).collect();
-    output::limited(WARNING_LINES + 3, "warnings", warnings.iter().map(|warning| line(warning)).chain(own))
+    output::only_losses(WARNING_LINES + 3, "warnings", warnings.iter().map(|warning| line(warning)).chain(own))
         + &output::diff::limited(WARNING_LINES, &PlanDiff { lines })
 }
 

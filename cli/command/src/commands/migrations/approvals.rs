@@ -103,7 +103,7 @@ pub(crate) fn of_version(version: &PendingVersion) -> String {
     text += &reasons(&version.reasons);
     text += &output::diff::limited(VERSION_LINES, &version.diff);
     let effects = version.effects.iter().map(|affected| output::fitted(&affected.summary) + "\n");
-    text += &output::limited(VERSION_LINES, "effects", effects);
+    text += &output::only_losses(VERSION_LINES, "effects", effects);
     if *wanted > 1 {
         let given = if version.given.is_empty() { "nobody".to_owned() } else { GivenApproval::names(&version.given) };
         let given = output::one_line(&given);

@@ -110,7 +110,7 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
         }
     }
     if options.approve {
-        output::tell(&warnings::of_rows(&rows));
+        output::tell(&output::before_consent(|| warnings::of_rows(&rows)));
     }
     let shows_plans = options.approve && asks && output::is_text();
     let may_approve_version =
@@ -118,7 +118,7 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
     let waiting = if shows_plans || may_approve_version { waiting_plans(client, &rows)? } else { Vec::new() };
     pending.iter().filter(|version| approvals::is_approved_with(version, &waiting)).for_each(show_version);
     if shows_plans && !waiting.is_empty() {
-        output::print(&format!("{}\n", approvals::of_plans(PLAN_LINES, &waiting)))?;
+        output::print(&format!("{}\n", output::before_consent(|| approvals::of_plans(PLAN_LINES, &waiting))))?;
     }
     if asks {
         tell_effect(client, action, &rows)?;
@@ -178,7 +178,7 @@ fn affects(version: &PendingVersion, row: &MigrationRow) -> bool {
 }
 
 fn show_version(version: &PendingVersion) {
-    output::tell(&format!("{}\n", approvals::of_version(version)));
+    output::tell(&format!("{}\n", output::before_consent(|| approvals::of_version(version))));
 }
 
 /// Sends the decisions, and waits for the plans that the approved versions lead to.

@@ -34,9 +34,8 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
             if shown.is_empty() && output::is_text() {
                 refuse_during_probation(&open)?;
             }
-            output::tell(
-                &(skipped_text(&skipped) + &warnings::missing_rows(&open) + &findings(&read_advice(client, &open)?)),
-            );
+            let missing = output::before_consent(|| warnings::missing_rows(&open));
+            output::tell(&(skipped_text(&skipped) + &missing + &findings(&read_advice(client, &open)?)));
             tell_effect(client, Verb::Retire, &open)?;
         }
         ask("retire", &open, arguments.yes)?;
@@ -128,22 +127,27 @@ fn read_one(client: &Client, id: MigrationId, mut since: Option<u64>) -> Result<
     }
 }
 
-/// Each kind of finding under a heading that counts its tables. The kinds that concern lost data come first.
+/// Each kind of finding under a heading that counts its tables. The kinds that concern lost data come first, and are never cut.
 fn findings(sources: &[Retirement]) -> String {
     // A retired table gets the statements that delete its source, so nothing that they destroy may be left out.
     let lines = if sources.iter().any(|source| source.retired_at.is_some()) { usize::MAX } else { FINDING_LINES };
     let found =
         sources.iter().flat_map(|source| source.findings().map(|(heading, lines)| (heading, (lines, &source.dataset))));
     let mut kinds = Vec::from_iter(output::by_key(found));
-    kinds.sort_by_key(|(heading, _)| !matches!(*heading, "No removal is advised" | "Only in the source"));
+    kinds.sort_by_key(|(heading, _)| !is_loss(heading));
     let kinds = Vec::from_iter(kinds.into_iter().map(|(heading, tables)| {
         move |lines: usize| {
+            let lines = if is_loss(heading) { usize::MAX } else { lines };
             let pairs = tables.iter().flat_map(|(lines, table)| lines.iter().map(move |line| (line.clone(), table)));
             let heading = format!("{heading} ({})", output::counted(tables.len() as u64, "table"));
             format!("{}\n{}", output::bold(&heading), output::findings(lines.saturating_sub(1), "table", pairs))
         }
     }));
     output::sections(lines, &Vec::from_iter(kinds.iter().map(|kind| kind as &dyn Fn(usize) -> String)))
+}
+
+fn is_loss(heading: &str) -> bool {
+    matches!(heading, "No removal is advised" | "Only in the source")
 }
 
 fn sizes(sources: &[Retirement]) -> String {
@@ -219,5 +223,19 @@ mod tests {
         let sources = read_all(&client(vec![node]), &ids).unwrap();
         assert_eq!(Vec::from_iter(sources.iter().map(|source| source.dataset.clone())), names);
         assert_eq!(sources.last().unwrap().since, Some(1));
+    }
+
+    #[test]
+    fn only_the_findings_about_lost_data_are_never_cut() {
+        let sources = Vec::from_iter((0..30).map(|number| Retirement {
+            withheld: vec![format!("withheld {number}")],
+            only_in_source: vec![format!("unique {number}")],
+            recent_readers: vec![format!("analyst {number}")],
+            ..Retirement::of(TableName::new("db", format!("t{number}")))
+        }));
+        let text = findings(&sources);
+        assert_eq!(text.matches("withheld").count(), 30, "{text}");
+        assert_eq!(text.matches("unique").count(), 30, "{text}");
+        assert!(text.matches("analyst").count() < FINDING_LINES, "{text}");
     }
 }
