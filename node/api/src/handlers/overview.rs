@@ -137,6 +137,7 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
                 outlook.add(migration);
             }
             failing.add(state, migration);
+            status.waiting_for_outages += u32::from(state.outage_of(migration).is_some());
             add(&mut status, migration);
             lake.add(state, migration);
         }
@@ -217,11 +218,8 @@ impl Failing {
     }
 }
 
-/// Fills in what follows from the conditions of the tables, whose outcome is given.
+/// Fills in the outcome, given that of the tables.
 fn conclude(status: &mut Status, mut outcome: WorkOutcome) {
-    let wanted = [Condition::MissingRows, Condition::LostPartitions, Condition::Held, Condition::Outage];
-    [status.lacking_rows, status.lacking_partitions, status.held, status.waiting_for_outages] =
-        wanted.map(|one| u32::try_from(status.tables_in(|condition| condition == one)).unwrap_or(u32::MAX));
     if status.pending_versions > 0 {
         outcome = outcome.min(WorkOutcome::Approval);
     } else if status.rejected_versions > 0 {
@@ -248,6 +246,10 @@ fn add(status: &mut Status, migration: &Migration) {
     status.retired += u32::from(migration.has_retired_source());
     status.windows.extend(migration.published_window().map(str::to_owned));
     status.rows_removed_from_tables += migration.removed_rows();
+    // These count facts, which a more urgent condition must not hide.
+    status.held += u32::from(migration.held() > 0);
+    status.lacking_rows += u32::from(migration.lacks_rows());
+    status.lacking_partitions += u32::from(migration.lost_partitions().is_some());
     let catches_up = matches!(migration.task(), Some(Task::Release | Task::CopyLate(_) | Task::Mask))
         || migration.mask_status == Some(skein_ledger::tasks::MaskStatus::Due) && !migration.is_handed_over();
     let is_syncing = has_open_sync && !migration.is_handed_over() || catches_up;
