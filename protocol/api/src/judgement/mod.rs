@@ -134,8 +134,11 @@ impl<'a> Judge<'a> {
         {
             let mut cutovers = self.cutovers.borrow_mut();
             let (condition, problem) = cutovers.entry(cutover.number).or_insert_with(|| of_cutover(state, cutover));
-            if condition.needs_person() || table.phase == Phase::Committed {
-                return Some((*condition, cutover.since(), problem.clone().map(Cow::Owned)));
+            let found = (*condition, cutover.since(), problem.clone().map(Cow::Owned));
+            if condition.needs_person() {
+                return Some(found);
+            } else if table.phase == Phase::Committed {
+                return self.stranded(table, policy).or(Some(found));
             }
         }
         if table.phase == Phase::Approval {
@@ -156,12 +159,19 @@ impl<'a> Judge<'a> {
         if let Some(warning) = table.lost_partitions() {
             return Some((Condition::LostPartitions, table.handover()?.at_millis, Some(Cow::Borrowed(warning))));
         }
-        if policy.lacks_node && self.fitness.is_stranded(table) {
-            let since = state.members().values().map(|member| member.changed_at).fold(table.created_at, u64::max);
-            return Some((Condition::NoQualifiedNode, since, state.stranded(table).map(Cow::Owned)));
+        if let Some(found) = self.stranded(table, policy) {
+            return Some(found);
         }
         let outage = state.outage_of(table).filter(|_| table.phase != Phase::Cancelled)?;
         Some((Condition::Outage, outage.since, Some(Cow::Owned(outage.problem()))))
+    }
+
+    fn stranded(&self, table: &'a Migration, policy: &PolicyFacts<'a>) -> Option<Finding<'a>> {
+        if !policy.lacks_node || !self.fitness.is_stranded(table) {
+            return None;
+        }
+        let since = self.state.members().values().map(|member| member.changed_at).fold(table.created_at, u64::max);
+        Some((Condition::NoQualifiedNode, since, self.state.stranded(table).map(Cow::Owned)))
     }
 
     /// How far a table has come on its usual course.
@@ -208,11 +218,11 @@ impl<'a> Judge<'a> {
     /// Missing documents replace a condition that they cause or hold up, and one that asks nothing of people.
     fn missing_documents(&self, table: &'a Migration, (condition, _, problem): &Finding<'a>) -> Option<Finding<'a>> {
         let state = self.state;
-        if !state.has_missing_documents() || condition.is_cutover() {
+        if !state.has_missing_documents() || condition.is_cutover() && condition.needs_person() {
             return None;
         }
         let is_cause = problem.as_ref().is_some_and(|problem| problem.code == Code::DocumentMissing);
-        let is_due = *condition >= Condition::Overdue && *condition <= Condition::Probation;
+        let is_due = condition.is_cutover() || (Condition::Overdue..=Condition::Probation).contains(condition);
         let is_essential = is_due && state.lacks_essential_documents(table);
         let since = state.lacks_documents_since(table).or(is_essential.then_some(table.changed_at))?;
         let replaces = is_cause || is_essential || !condition.needs_person();

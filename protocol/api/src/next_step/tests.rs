@@ -376,3 +376,14 @@ fn a_view_that_an_earlier_release_quarantined_is_not_stuck() {
     assert_eq!(policy_command(&scenario), "cutover d.a");
     assert_eq!(crate::alert::due(&scenario.state, NOW).opened, []);
 }
+
+#[test]
+fn a_running_cutover_does_not_hide_missing_documents() {
+    let (mut scenario, id) = skein_ledger::scenario::documents::published();
+    let settings = CutoverSettings { timeout_millis: NOW, has_command: true, ..CutoverSettings::default() };
+    scenario.fact(Entry::CutoverRequested { migrations: vec![id], settings, reason: String::new() });
+    assert_eq!(Judge::new(&scenario.state, NOW).table(scenario.migration(id)).condition, Condition::CutoverRuns);
+    let plan = scenario.migration(id).plan_hash().unwrap();
+    skein_ledger::scenario::documents::lose(&mut scenario, &[plan]);
+    assert_eq!(conditions(&scenario), [Some(Condition::MissingDocuments)]);
+}
