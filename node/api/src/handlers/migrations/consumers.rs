@@ -10,6 +10,7 @@ use skein_ledger::consumers::{ConsumersReport, ScannedRepository};
 use skein_ledger::{Answer, Entry, Migration, State};
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::problem::Problem;
+use skein_model::round::SourceViews;
 use skein_model::source::ViewDefinition;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::cutover::readiness::{self, Freshness};
@@ -64,15 +65,26 @@ pub(crate) async fn mapping(Call(api, caller): Call, Path(name): Path<String>) -
         records_views: true,
         ..known
     };
-    let views = selection::views(core, &policy).await?;
+    let connection = &spec.source.connection;
+    let warn = |why: &str| tracing::warn!(%connection, why, "its views cannot be read");
+    let all = readiness::views(core, connection, Freshness::Now).await.inspect_err(|why| warn(why)).ok();
+    let views = match &all {
+        Some(all) => selection::views_among(core, &policy, all),
+        // The policy's own databases may be readable although another one is not.
+        None => selection::views(core, &policy).await.inspect_err(|problem| warn(&problem.why)).unwrap_or_default(),
+    };
     // Before 0.7, a view got a migration.
     let tables = migrations.into_iter().filter(|one| one.is_published() || !views.contains_key(&one.dataset));
     let each = stream::iter(tables).map(|migration| mapped(core, migration));
     mapping.tables = each.buffered(READ_AT_ONCE).try_concat().await?;
-    for name in matching(core, &policy, views.keys().cloned().collect()).await? {
-        mapping.views.push(view_mapping(&policy, &name, &views[&name]));
+    // Without `other_views`, a scan warns and records no views. The cut-over reads them itself.
+    match matching(core, &policy, views.keys().cloned().collect()).await {
+        Ok(names) => {
+            mapping.views = names.iter().map(|name| view_mapping(&policy, name, &views[name])).collect();
+            mapping.other_views = all.map(|all| other_views(core, &policy, &mapping, &all));
+        }
+        Err(problem) => warn(&problem.why),
     }
-    mapping.other_views = other_views(core, &policy, &mapping).await;
     Ok(Json(mapping))
 }
 
@@ -82,16 +94,14 @@ fn are_writers_moving(state: &State, table: &Migration) -> bool {
 }
 
 /// The views on the mapping's tables that the policy does not select, and that its team may see.
-async fn other_views(core: &Core, policy: &Policy, mapping: &Mapping) -> Option<Vec<ViewMapping>> {
+fn other_views(core: &Core, policy: &Policy, mapping: &Mapping, all: &SourceViews) -> Vec<ViewMapping> {
     let connection = &policy.spec.source.connection;
-    let all = readiness::views(core, connection, Freshness::Now).await;
-    let all = all.inspect_err(|why| tracing::warn!(%connection, why, "its views cannot be read")).ok()?;
     let others = all.iter().filter(|(name, view)| {
         core.config.rules_of(connection).allow(&policy.metadata.owner, name)
             && mapping.views.iter().all(|selected| selected.old != **name)
             && (view.is_unreadable || mapping.tables.iter().any(|table| view.may_read(&table.old)))
     });
-    Some(others.map(|(name, view)| view_mapping(policy, name, view)).collect())
+    others.map(|(name, view)| view_mapping(policy, name, view)).collect()
 }
 
 fn view_mapping(policy: &Policy, name: &TableName, view: &ViewDefinition) -> ViewMapping {

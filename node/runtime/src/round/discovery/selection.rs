@@ -20,10 +20,16 @@ pub async fn views(core: &Core, policy: &Policy) -> Result<SourceViews, Problem>
     let source = &policy.spec.source;
     let request = SelectRequest { connection: source.connection.clone(), databases: source.databases() };
     let found = readable(core.act(|plane| plane.views(request)).await).map_err(|failure| failure.problem)?;
+    Ok(views_among(core, policy, &found.unwrap_or_default()))
+}
+
+/// The same, of views that are already read.
+#[must_use]
+pub fn views_among(core: &Core, policy: &Policy, all: &SourceViews) -> SourceViews {
+    let source = &policy.spec.source;
     let rules = core.config.rules_of(&source.connection);
-    let mut views = found.unwrap_or_default();
-    views.retain(|name, _| source.selects(name) && rules.allow(&policy.metadata.owner, name));
-    Ok(views)
+    let own = all.iter().filter(|(name, _)| source.selects(name) && rules.allow(&policy.metadata.owner, name));
+    own.map(|(name, view)| (name.clone(), view.clone())).collect()
 }
 
 /// The tables of `included` that are neither views nor the policy's own outputs. Those in `known` are taken as sources without
