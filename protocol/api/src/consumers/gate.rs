@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_decisions::cutover::blocker::difference_of;
+use skein_decisions::cutover::blocker::first_difference;
 use skein_ledger::State;
 use skein_ledger::consumers::{
     MOVE_WRITERS, NAMED_PLACES, PullState, ScannedCommit, ScannedRepository, VIEWS_REPOSITORY, writers_in_words,
@@ -178,7 +178,7 @@ impl CodeGate {
                 Currency::Unknown(_) | Currency::Current => {}
             }
         }
-        let difference = tables.iter().find_map(|id| difference_of(state, state.migration(*id)?));
+        let difference = first_difference(state, policy, tables.iter().filter_map(|id| state.migration(*id)));
         Self { scans, unmoved_writers: state.unmoved_writers(policy, tables), difference, stale, unconfirmed }
     }
 

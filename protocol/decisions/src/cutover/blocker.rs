@@ -1,9 +1,12 @@
 //! Decides what keeps a cut-over from finishing. Its request, its confirmation, its driver and all that show it ask here.
 
+use std::collections::BTreeSet;
+
 use skein_ledger::consumers::{MOVE_WRITERS, NAMED_PLACES, ScannedRepository, UseStanding, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, Phase, State};
+use skein_model::ids::{PolicyName, TableName};
 use skein_model::note::NameList;
 use skein_model::problem::{Code, Problem, ProblemKind};
 
@@ -76,7 +79,7 @@ impl Blocker {
         if cutover.step > CutoverStep::Stop || cutover.stopped_at.is_some() {
             return None;
         }
-        let mut problem = cutover.migrations(state).find_map(|table| difference_of(state, table));
+        let mut problem = first_difference(state, &cutover.policy, cutover.migrations(state));
         if problem.is_none() && cutover.settings.checks_writers {
             let writers = state.unmoved_writers(&cutover.policy, &cutover.tables);
             problem = (!writers.is_empty()).then(|| refusal(writers_in_words(&writers), MOVE_WRITERS));
@@ -98,6 +101,13 @@ impl Blocker {
             None => self.problem.why.clone(),
         }
     }
+}
+
+/// The first [difference](difference_of) among some tables of a policy. It reads the consumers once, not once for each table.
+pub fn first_difference<'a>(state: &State, policy: &PolicyName, mut tables: impl Iterator<Item = &'a Migration>) -> Option<Problem> {
+    let consumers = state.repositories(policy).flat_map(|one| &one.scan.consumers);
+    let differing: BTreeSet<&TableName> = consumers.filter(|one| one.standing() == UseStanding::Differs).map(|one| &one.table).collect();
+    difference_of(state, tables.find(|table| table.datasets().any(|name| differing.contains(name)))?)
 }
 
 /// The obstacle of a table that has a use with another result.

@@ -11,26 +11,27 @@ use skein_protocol::api::{ActionAnswer, MigrationDetail, MigrationRow, RefusedAc
 use super::outages::OutageNotices;
 use super::selection::read_again;
 use crate::client::{Client, refused_ids};
+use crate::commands::wait::poll_interval;
 use crate::progress::Progress;
 
 const PATIENCE: Duration = Duration::from_secs(10);
-const INTERVAL: Duration = Duration::from_millis(100);
+const SHORTEST_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Takes those of the `chosen` out of `answer.done` that failed or are still pending.
 pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[MigrationRow]) -> Result<()> {
     let refused = refused_ids(answer);
     let mut pending = Vec::from_iter(chosen.iter().filter(|row| !refused.contains(&row.id)).cloned());
     let mut finished = Vec::new();
-    let deadline = Instant::now() + PATIENCE;
+    let began = Instant::now();
     let mut outages = OutageNotices::default();
     loop {
         pending = read_again(client, &pending)?;
         finished.extend(pending.extract_if(.., |row| row.phase != Phase::RollingBack));
-        if pending.is_empty() || Instant::now() >= deadline {
+        if pending.is_empty() || began.elapsed() >= PATIENCE {
             break;
         }
         outages.tell(client, &pending, &mut Progress::new())?;
-        std::thread::sleep(INTERVAL);
+        std::thread::sleep(poll_interval(began, chosen.len() as u32).max(SHORTEST_INTERVAL));
     }
     answer.pending += pending.len() as u32;
     answer.done = answer.done.saturating_sub(pending.len() as u32);
