@@ -104,15 +104,18 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
     Ok(targets)
 }
 
-/// A warning for the views that the policy names without a wildcard, since its author expects something to happen to them.
+/// A warning for the views of which the policy's author may expect a migration: those that it names without a wildcard, and those
+/// that are known to store rows. Only the definitions of Trino and Presto tell that.
 pub(crate) async fn named_views(core: &Core, policy: &Policy) -> Result<Option<String>, Problem> {
     let exact: Vec<_> = policy.spec.source.include.iter().filter(|pattern| pattern.is_exact()).collect();
-    if exact.is_empty() {
-        return Ok(None);
+    let mut names = Vec::new();
+    for (name, view) in selection::views(core, policy).await? {
+        if view.trino.is_some_and(|stored| stored.is_materialized) {
+            names.push(format!("{name} (materialized)"));
+        } else if exact.iter().any(|pattern| pattern.matches(&name)) {
+            names.push(name.to_string());
+        }
     }
-    let views = selection::views(core, policy).await?;
-    let named = views.keys().filter(|view| exact.iter().any(|pattern| pattern.matches(view)));
-    let names: Vec<String> = named.map(ToString::to_string).collect();
     if names.is_empty() {
         return Ok(None);
     }
