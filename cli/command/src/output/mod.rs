@@ -28,8 +28,8 @@ use skein_terminal::{Stream, escaped_json, is_control, quoting_arguments};
 
 pub(crate) use code::{reader, shell, sql};
 pub(crate) use groups::{
-    LIST_LINES, before_consent, only_losses, by_cause, by_cause_within, explained, findings, items_to_read, largest_first, limited, sections,
-    some_of, with_windows,
+    LIST_LINES, before_consent, by_cause, by_cause_within, explained, findings, items_to_read, largest_first, limited,
+    only_losses, sections, some_of, with_windows,
 };
 pub(crate) use losses::{losses_of_copy, losses_of_policies};
 pub(crate) use markdown::page;

@@ -134,7 +134,8 @@ pub fn remote_heads(scanned: &ScannedCommit) -> Option<Vec<BranchHead>> {
 #[must_use]
 pub fn continues_default_branch(scanned: &ScannedCommit, earlier: &ScannedCommit) -> bool {
     let is_default = |head: &BranchHead| earlier.branch.as_ref() == Some(&head.branch);
-    scanned.contains.contains(&earlier.id) && remote_heads(scanned).is_some_and(|heads| heads.first().is_some_and(is_default))
+    scanned.contains.contains(&earlier.id)
+        && remote_heads(scanned).is_some_and(|heads| heads.first().is_some_and(is_default))
 }
 
 /// Fetches the commit at the head of `reference` for the id of its tree.

@@ -40,7 +40,13 @@ impl<'a> RecordName<'a> {
     /// Two names that people have chosen are never merged, since they may stand for branches that both run. For the same reason,
     /// a record with an unmoved writer yields only to a scan of its own branch, or to one that `succeeds` its commit.
     #[must_use]
-    pub fn of(given: Option<&str>, place: &str, scan: &RepositoryScan, recorded: &'a [ScannedRepository], succeeds: &dyn Fn(&ScannedCommit) -> bool) -> Self {
+    pub fn of(
+        given: Option<&str>,
+        place: &str,
+        scan: &RepositoryScan,
+        recorded: &'a [ScannedRepository],
+        succeeds: &dyn Fn(&ScannedCommit) -> bool,
+    ) -> Self {
         let default = default_name(scan).unwrap_or_else(|| place.to_owned());
         let is_covered = |earlier: &&ScannedRepository| match (&scan.commit, &earlier.scan.commit) {
             (Some(own), Some(other)) if other.remote.is_some() => {
@@ -55,7 +61,8 @@ impl<'a> RecordName<'a> {
             *name == default || name == place || name.starts_with('/') || default_name(&one.scan).as_ref() == Some(name)
         };
         let branch = scan.commit.as_ref().and_then(|own| own.branch.as_ref());
-        let is_continued = |other: &ScannedCommit| branch.is_some() && branch == other.branch.as_ref() || succeeds(other);
+        let is_continued =
+            |other: &ScannedCommit| branch.is_some() && branch == other.branch.as_ref() || succeeds(other);
         let hides_no_writer = |earlier: &&ScannedRepository| {
             let has_unmoved_writer = earlier.scan.consumers.iter().any(|one| one.writes && !one.has_moved());
             !has_unmoved_writer || earlier.scan.commit.as_ref().is_some_and(is_continued)
@@ -153,7 +160,8 @@ mod tests {
         let on = |branch: Option<&str>, state| {
             let mut scan = scan(Some(ETL), &[]);
             scan.commit.as_mut().unwrap().branch = branch.map(str::to_owned);
-            let writer = Consumer { writes: true, ..Consumer::new(TableName::new("d", "t"), "a.sql".to_owned(), state) };
+            let writer =
+                Consumer { writes: true, ..Consumer::new(TableName::new("d", "t"), "a.sql".to_owned(), state) };
             RepositoryScan { consumers: vec![writer], ..scan }
         };
         let both = |scan: RepositoryScan| [record("etl", scan.clone()), record("/other/checkout", scan)];

@@ -9,7 +9,9 @@ use super::statement::{Insert, Removal, STAGE, Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::code::open_blocks;
 use crate::lexer::{Cursor, Span, Token, has_token};
-use crate::names::{Legacy, Tables, gains_partitions, has_column, lost_name, old_column, partition_columns, was_partitioned};
+use crate::names::{
+    Legacy, Tables, gains_partitions, has_column, lost_name, old_column, partition_columns, was_partitioned,
+};
 use crate::repository::{DynamicReach, MODE, Runner};
 use crate::sql::doubt::{Doubt, DoubtKind};
 use crate::sql::rules::{self, computed_columns};

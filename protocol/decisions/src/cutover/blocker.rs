@@ -104,9 +104,14 @@ impl Blocker {
 }
 
 /// The first [difference](difference_of) among some tables of a policy. It reads the consumers once, not once for each table.
-pub fn first_difference<'a>(state: &State, policy: &PolicyName, mut tables: impl Iterator<Item = &'a Migration>) -> Option<Problem> {
+pub fn first_difference<'a>(
+    state: &State,
+    policy: &PolicyName,
+    mut tables: impl Iterator<Item = &'a Migration>,
+) -> Option<Problem> {
     let consumers = state.repositories(policy).flat_map(|one| &one.scan.consumers);
-    let differing: BTreeSet<&TableName> = consumers.filter(|one| one.standing() == UseStanding::Differs).map(|one| &one.table).collect();
+    let differing: BTreeSet<&TableName> =
+        consumers.filter(|one| one.standing() == UseStanding::Differs).map(|one| &one.table).collect();
     difference_of(state, tables.find(|table| table.datasets().any(|name| differing.contains(name)))?)
 }
 

@@ -101,7 +101,13 @@ impl Tables {
     }
 
     /// Records the scan of the code at `place`. Its other records go only afterwards, so that the cut-over always has one.
-    fn record(&self, given: Option<&str>, place: &str, mut scan: RepositoryScan, succeeds: &dyn Fn(&ScannedCommit) -> bool) -> Result<()> {
+    fn record(
+        &self,
+        given: Option<&str>,
+        place: &str,
+        mut scan: RepositoryScan,
+        succeeds: &dyn Fn(&ScannedCommit) -> bool,
+    ) -> Result<()> {
         let recorded = self.recorded()?;
         let RecordName { name, replaced } = RecordName::of(given, place, &scan, &recorded, succeeds);
         scan.pull_request = scan.pull_request.or_else(|| replaced.iter().find_map(|one| one.scan.pull_request.clone()));
@@ -210,7 +216,9 @@ impl<'a> ScannedCode<'a> {
         let (Some(given), Some(path)) = (&self.arguments.report, self.arguments.paths.first()) else { return Ok(()) };
         let folder = path.canonicalize().with_context(|| files::unreadable(path))?;
         let scan = RepositoryScan { commit: self.commit.clone(), ..scan.recorded(None) };
-        let succeeds = |earlier: &ScannedCommit| self.commit.as_ref().is_some_and(|own| skein_consumers::delivery::continues_default_branch(own, earlier));
+        let succeeds = |earlier: &ScannedCommit| {
+            self.commit.as_ref().is_some_and(|own| skein_consumers::delivery::continues_default_branch(own, earlier))
+        };
         self.tables.record(given.as_deref(), &folder.to_string_lossy(), scan, &succeeds)
     }
 }
@@ -332,6 +340,8 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             let mut tables = Tables::of(&client, tables)?;
             if *all {
                 tables.select_all_views()?;
+            } else if tables.is_applied && tables.options.mapping.other_views.is_none() {
+                note!("warning: the node could not read all of the source's views, so some may be missing");
             }
             let views = engine::with_verifier(engine, &tables.options, |verifier| {
                 views::migrate(&tables.options, verifier, *create)

@@ -124,7 +124,9 @@ pub(super) fn run(
                 if tables.is_applied {
                     // The delivery has just read both branches. Its clone is too shallow to show their history.
                     let is_delivered = |branch: &String| *branch == delivered.base || *branch == commit.branch;
-                    tables.record(None, &name, delivered.recorded.clone(), &|earlier| earlier.branch.as_ref().is_some_and(is_delivered))?;
+                    tables.record(None, &name, delivered.recorded.clone(), &|earlier| {
+                        earlier.branch.as_ref().is_some_and(is_delivered)
+                    })?;
                 }
                 if let Some(why) = delivered.refusal {
                     bail!(why);
