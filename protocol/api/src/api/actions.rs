@@ -239,6 +239,7 @@ pub struct DecisionRequest {
 }
 
 /// The answer to actions and decisions.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ActionAnswer {
@@ -247,7 +248,6 @@ pub struct ActionAnswer {
     /// For which it was refused, and why.
     pub refused: Vec<RefusedAction>,
     /// The time until which readers may find an empty table in the place of a rolled-back one, in milliseconds since 1970.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub empty_until: Option<u64>,
     /// Rollbacks and cancellations that had not ended when `skein` stopped waiting. A node does not wait, and counts them as done.
     #[serde(default, skip_serializing_if = "is_zero")]
@@ -256,23 +256,19 @@ pub struct ActionAnswer {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub versions: Vec<DecidedVersion>,
     /// Set if an approved plan or version needs further approvals. Of several, it is the one with the fewest.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approvals: Option<ApprovalCount>,
 }
 
 /// How far the approval of a plan or version is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, derive_more::Display,
+)]
+#[display("Approvals so far: {given} of {wanted}.")]
 pub struct ApprovalCount {
     /// The approvals that it has.
     pub given: usize,
     /// The approvals that it needs.
     pub wanted: usize,
-}
-
-impl std::fmt::Display for ApprovalCount {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Approvals so far: {} of {}.", self.given, self.wanted)
-    }
 }
 
 fn is_zero(number: &u32) -> bool {

@@ -47,7 +47,7 @@ pub struct Mapping {
 }
 
 /// One table before and after.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TableMapping {
     /// The source.
@@ -145,19 +145,7 @@ impl TableMapping {
     /// A table of which only the names are known.
     #[must_use]
     pub fn of_names(old: TableName, new: TableName, obstacle: Option<String>) -> Self {
-        let (columns, new_columns, partitioning, location) = Default::default();
-        Self {
-            old,
-            new,
-            location,
-            columns,
-            new_columns,
-            partitioning,
-            is_repartitioned: false,
-            kept_rows: None,
-            window: None,
-            obstacle,
-        }
+        Self { old, new, obstacle, ..Self::default() }
     }
 
     /// The tables that a plan moves.

@@ -73,12 +73,14 @@ impl InboxKind {
 }
 
 /// Tables of one policy that wait for the same thing.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct InboxItem {
     /// Its kind.
     pub kind: InboxKind,
     /// The condition of its tables. Null if it is about the policy itself.
+    #[serialize_always]
     pub condition: Option<Condition>,
     /// It, in a sentence.
     pub summary: String,
@@ -91,10 +93,13 @@ pub struct InboxItem {
     /// Since when the first of them waits, milliseconds since 1970.
     pub since: u64,
     /// The code of their problem.
+    #[serialize_always]
     pub code: Option<Code>,
     /// The table that has waited longest.
+    #[serialize_always]
     pub example: Option<InboxExample>,
     /// The number of the cut-over.
+    #[serialize_always]
     pub cutover: Option<u64>,
     /// The narrowest query of `/v1/migrations` that lists all of its tables.
     pub query: String,
@@ -103,13 +108,10 @@ pub struct InboxItem {
     /// Whether the caller may act on it.
     pub is_mine: bool,
     /// The next step of its tables, which names the agent's fix if one waits.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextStep>,
     /// The tables that it keeps from starting through `spec.run.after`. The summary has their number too.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocks: Option<BlockedTables>,
     /// The loss that its tables ask about, added up over them. `POST /v1/policies/{name}/accept` takes its answer.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loss: Option<LossQuestion>,
     /// Its tables.
     #[serde(skip)]

@@ -1,13 +1,12 @@
 //! Signing in from a terminal: OAuth's device flow, which the node carries out with the identity provider.
 
-use std::fmt;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A sign-in that waits for the person's browser.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Debug)]
 #[serde(rename_all = "camelCase")]
+#[debug("DeviceStart {{ .. }}")]
 pub struct DeviceStart {
     /// The secret with which the caller polls.
     pub device_code: String,
@@ -24,8 +23,9 @@ pub struct DeviceStart {
 }
 
 /// Asks whether the person has signed in.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Debug)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[debug("DevicePoll {{ .. }}")]
 pub struct DevicePoll {
     /// The code that the start of the sign-in returned.
     pub device_code: String,
@@ -44,8 +44,9 @@ pub enum DeviceState {
 }
 
 /// The answer to a poll.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Debug)]
 #[serde(rename_all = "camelCase")]
+#[debug("DeviceAnswer {{ .. }}")]
 pub struct DeviceAnswer {
     /// The state of the sign-in.
     pub state: DeviceState,
@@ -64,15 +65,3 @@ pub struct SignedOut {
     /// The person, as histories name them.
     pub name: String,
 }
-
-macro_rules! debug_without_secrets {
-    ($($name:ident),*) => {$(
-        impl fmt::Debug for $name {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.debug_struct(stringify!($name)).finish_non_exhaustive()
-            }
-        }
-    )*};
-}
-
-debug_without_secrets!(DeviceStart, DevicePoll, DeviceAnswer);

@@ -63,13 +63,13 @@ impl FleetView {
 }
 
 /// A node of the fleet.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeRow {
     /// The node.
     pub node: NodeId,
     /// Its `node.name`, if it has one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// Where other nodes reach it: address and port.
     pub address: String,
@@ -78,7 +78,6 @@ pub struct NodeRow {
     /// Nodes of one zone tend to fail together.
     pub zone: String,
     /// For a node of the pool, the provider's name for its machine.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<String>,
     /// Its version.
     pub version: String,
@@ -87,8 +86,10 @@ pub struct NodeRow {
     /// Batches and final work that it runs at once.
     pub slots: u32,
     /// Slots in use, as last reported; absent without a report.
+    #[serialize_always]
     pub slots_busy: Option<u32>,
     /// Estimated seconds of the work that waits for it, as heard last; absent when nothing was heard.
+    #[serialize_always]
     pub backlog_seconds: Option<u64>,
     /// Its membership.
     pub standing: Standing,
@@ -99,6 +100,7 @@ pub struct NodeRow {
     /// Its last session: grows with each start and each return.
     pub session: SessionNo,
     /// Milliseconds since it was heard last; absent when it was never heard by the answering node.
+    #[serialize_always]
     pub last_heard_millis: Option<u64>,
     /// Migrations that it owns and that have not come to their end.
     pub owned: u32,
@@ -107,7 +109,6 @@ pub struct NodeRow {
     /// The last admission, drain or removal, with caller and reason.
     pub note: String,
     /// The answering node's last error in connecting to it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dial_fault: Option<DialFault>,
     /// Whether its host has a fault, or differs from the fleet. The fleet's `causes` have the details.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -24,6 +24,7 @@ use crate::course::{Pace, Span};
 use crate::stage::TableStage;
 
 /// A migration in a list.
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MigrationRow {
@@ -93,16 +94,13 @@ pub struct MigrationRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub question: Option<String>,
     /// The teams that protect its source, and whose approval its plan lacks.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub awaited_teams: Vec<String>,
     /// In a few words, that its published table lacks the policy's present rules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_rules: Option<String>,
     /// The columns that the policy masks, and that its published table still has in clear.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmasked: Vec<String>,
     /// Missing rows, masks that an exception drops, rules that the published table lacks, and clear values that it keeps.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }
 
@@ -137,6 +135,7 @@ pub struct BatchRow {
 }
 
 /// One migration, whole.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MigrationDetail {
@@ -149,6 +148,7 @@ pub struct MigrationDetail {
     /// Who must act for it to go on.
     pub actor: super::Actor,
     /// The end of the sentence "It waits for …"; absent while it runs and after its end.
+    #[serialize_always]
     pub waits_for: Option<String>,
     /// Where it stands, in a sentence or two. Commands are in backticks.
     pub standing: String,
@@ -157,28 +157,30 @@ pub struct MigrationDetail {
     /// Those of `actions` that `POST /v1/actions` carries out.
     pub allowed: Vec<Action>,
     /// How fast its batches are done, once one is: an estimate.
+    #[serialize_always]
     pub pace: Option<Pace>,
     /// The phases of all its runs.
     pub spans: Vec<Span>,
     /// Its problem, or the outage that it waits for (`CONNECTION_RESTING`).
+    #[serialize_always]
     pub problem: Option<Problem>,
     /// The approval that holds: plan, by whom, when.
+    #[serialize_always]
     pub approved: Option<(Hash256, String, u64)>,
     /// Blob of the evidence that made it pause.
+    #[serialize_always]
     pub difference: Option<Hash256>,
     /// Batches (the first thousand).
     pub batches: Vec<BatchRow>,
     /// The published table's metadata file, where it is visible.
+    #[serialize_always]
     pub metadata_location: Option<String>,
     /// The time until which readers find an empty table under the target's name, in milliseconds since 1970. After a rollback, that table
     /// blocks late registrations.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub empty_until: Option<u64>,
     /// The window of partitions that the table has, or is planned to have. Absent if it has the whole source.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window: Option<String>,
     /// Who rejected its plan, or the newest version of its policy, and why.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rejection: Option<String>,
     /// Its history.
     pub history: Vec<HistoryItem>,
@@ -189,13 +191,10 @@ pub struct MigrationDetail {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub merged: Vec<TableName>,
     /// Always absent, because every table can be synced, verified and cut over.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub without_rounds: Option<String>,
     /// Spark's part and the proof of it, in words. Absent if Skein's own engine does all the work.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<String>,
     /// Its next step. Absent if it is superseded, and in reports.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<super::NextStep>,
 }
 
@@ -247,6 +246,7 @@ impl MigrationRow {
 }
 
 /// A migration's report with its evidence.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
@@ -262,22 +262,23 @@ pub struct Report {
     /// The verdict in one sentence.
     pub verdict: String,
     /// The window of partitions that the verdict is about. Absent if it is about the whole source.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window: Option<String>,
     /// Evidence of the whole table, once validated.
+    #[serialize_always]
     pub table: Option<TableEvidence>,
     /// The same as rows for people.
     pub rows: crate::api::EvidenceRows,
     /// Evidence batch by batch, as far as they are done: `stage.batch` and the evidence.
     pub batches: Vec<(String, BatchEvidence)>,
     /// The first difference, where the migration paused for one.
+    #[serialize_always]
     pub difference: Option<Difference>,
     /// SQL that computes `spark64` on the legacy cluster, and the result that it must have.
+    #[serialize_always]
     pub outsider: Option<OutsiderProof>,
     /// How to read the table.
     pub readers: Vec<ReaderHint>,
     /// The findings of a comparison. Sample rows are only in the answer of `…/verification`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comparison: Option<skein_decisions::verify::VerificationReport>,
     /// How it is undone.
     pub undo: String,
@@ -286,7 +287,6 @@ pub struct Report {
     /// The source's grants in its metastore, as statements for the new table. Only a swap of names gives them.
     pub grants: Vec<String>,
     /// The requests and bytes that it has cost. Absent if none were counted, as on local disks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<traffic::TrafficReport>,
 }
 

@@ -251,7 +251,7 @@ pub struct EditConflict {
 
 /// The answer to an apply.
 #[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ApplyAnswer {
     /// The policy.
@@ -282,18 +282,7 @@ impl ApplyAnswer {
     /// The answer to a document that was applied before.
     #[must_use]
     pub fn unchanged(policy: PolicyName, generation: Generation) -> Self {
-        Self {
-            policy,
-            generation,
-            changed: false,
-            created: 0,
-            superseded: 0,
-            kept: 0,
-            warnings: Vec::new(),
-            published: Vec::new(),
-            unused_masks: Vec::new(),
-            pending: None,
-        }
+        Self { policy, generation, ..Self::default() }
     }
 }
 
