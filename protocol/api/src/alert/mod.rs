@@ -10,6 +10,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use skein_ledger::outage::Resource;
 use skein_ledger::{Migration, Phase, State};
@@ -238,8 +239,8 @@ pub fn message(event: Event, fleet: &str, incidents: &[Incident], at: u64) -> Op
     if incidents.is_empty() {
         return None;
     }
-    let ids: Vec<String> = incidents.iter().map(|incident| incident.id.to_string()).collect();
-    let id = Hash256::of(format!("skein message\n{event:?}\n{}", ids.join("\n")).as_bytes());
+    let ids = incidents.iter().map(|incident| incident.id).join("\n");
+    let id = Hash256::of(format!("skein message\n{event:?}\n{ids}").as_bytes());
     let text = text(event, fleet, incidents);
     Some(Message {
         version: MESSAGE_VERSION,

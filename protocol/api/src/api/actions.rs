@@ -345,8 +345,7 @@ impl Seen {
             let why = format!("it was in phase {} and is in phase {}{run} by now", self.phase, migration.phase);
             return refused(Code::WrongPhase, why);
         }
-        let plan = migration.plan_hash();
-        if self.plan.is_some() && self.plan != plan {
+        if self.plan.is_some() && self.plan != migration.plan_hash() {
             return refused(Code::PlanChanged, "it has another plan by now".to_owned());
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 
+use itertools::Itertools;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -106,8 +107,7 @@ impl Filter {
     /// The same as the query of an address.
     #[must_use]
     pub fn query(&self) -> String {
-        let pairs = self.parameters().into_iter().map(|(name, value)| format!("{name}={}", encoded(&value)));
-        pairs.collect::<Vec<_>>().join("&")
+        self.parameters().into_iter().map(|(name, value)| format!("{name}={}", encoded(&value))).join("&")
     }
 
     /// The same filter with a value more in a facet, or without it if it is there.
@@ -154,8 +154,7 @@ pub fn split_values(text: &str) -> Vec<String> {
 /// Values as a condition has them.
 #[must_use]
 pub fn join_values(values: &[String]) -> String {
-    let escaped = values.iter().map(|value| value.replace('\\', "\\\\").replace(',', "\\,"));
-    escaped.collect::<Vec<_>>().join(",")
+    values.iter().map(|value| value.replace('\\', "\\\\").replace(',', "\\,")).join(",")
 }
 
 named_enum! {

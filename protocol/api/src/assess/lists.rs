@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use itertools::Itertools;
 use skein_model::shown::{self, bytes, number};
 
 use super::{AssessedTable, Assessment, TableGroup, TableStatus};
@@ -46,8 +47,7 @@ impl Assessment {
                 [number(table.small_files), number(table.partitions), bytes(table.bytes / table.files)]
             }),
             ranking("Views", ["Reads", ">After wave"], &views, |view| {
-                let reads: Vec<String> = view.reads.iter().map(ToString::to_string).collect();
-                [reads.join(", "), view.wave.map(|wave| wave.to_string()).unwrap_or_default()]
+                [view.reads.iter().join(", "), view.wave.map(|wave| wave.to_string()).unwrap_or_default()]
             }),
         ]
     }

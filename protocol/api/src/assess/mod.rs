@@ -9,6 +9,7 @@ mod waves;
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::assessed::{AssessedDatabase, MAX_DATABASES};
@@ -188,9 +189,7 @@ fn groups(tables: &[AssessedTable], name: impl Fn(&AssessedTable) -> Option<&str
     for (name, table) in tables.iter().filter_map(|table| Some((name(table)?, table))) {
         groups.entry(name).or_insert_with(|| TableGroup { name: name.to_owned(), ..TableGroup::default() }).add(table);
     }
-    let mut groups: Vec<_> = groups.into_values().collect();
-    groups.sort_by_key(|group| Reverse(group.bytes));
-    groups
+    groups.into_values().sorted_by_key(|group| Reverse(group.bytes)).collect()
 }
 
 fn causes(tables: &[AssessedTable]) -> Vec<AssessedCause> {
@@ -203,9 +202,7 @@ fn causes(tables: &[AssessedTable]) -> Vec<AssessedCause> {
         cause.count += 1;
         cause.tables.extend((cause.tables.len() < NAMED_TABLES).then(|| table.name.clone()));
     }
-    let mut causes: Vec<_> = causes.into_values().collect();
-    causes.sort_by_key(|cause| Reverse(cause.count));
-    causes
+    causes.into_values().sorted_by_key(|cause| Reverse(cause.count)).collect()
 }
 
 /// Marks the tables whose folder, or that of a partition, is that of another table, or is inside it or around it.

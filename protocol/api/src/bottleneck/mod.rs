@@ -13,6 +13,7 @@ mod wording;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use skein_ledger::State;
 use skein_ledger::policies::PolicyRecord;
 use skein_model::ids::PolicyName;
@@ -281,9 +282,7 @@ fn sum(amounts: &Amounts) -> u64 {
 }
 
 fn ranked(amounts: &Amounts) -> Vec<(Constraint, u64)> {
-    let mut ranked: Vec<_> = amounts.clone().into_iter().collect();
-    ranked.sort_by_key(|(_, amount)| Reverse(*amount));
-    ranked
+    amounts.clone().into_iter().sorted_by_key(|(_, amount)| Reverse(*amount)).collect()
 }
 
 fn largest(amounts: &Amounts) -> Option<Constraint> {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use skein_decisions::schedule::BatchLimit;
 use skein_ledger::{Migration, State};
 use skein_model::ids::{ConnectionName, PolicyName};
@@ -97,10 +98,7 @@ impl TableQueues {
             Obstacle::Outage(resource) => Constraint::on(Cause::Outage, &state.with_node_names(&resource.to_string())),
             Obstacle::Settling(_) => Constraint::plain(Cause::Settling),
             Obstacle::Retry(_) => Constraint::plain(Cause::Retry),
-            Obstacle::Dependency(policies) => {
-                let names: Vec<&str> = policies.iter().map(|policy| policy.0.as_str()).collect();
-                Constraint::on(Cause::Dependency, &names.join(", "))
-            }
+            Obstacle::Dependency(policies) => Constraint::on(Cause::Dependency, &policies.iter().join(", ")),
         };
         self.hold(migration, constraint, now);
     }

@@ -23,8 +23,7 @@ impl Finding<'_> {
     pub(super) fn sentence(&self) -> String {
         let name = self.constraint.subject.as_deref().unwrap_or_default();
         let share = format!("{} % of the fleet's time", self.percent);
-        let tables_wait =
-            format!("{} {}", shown::counted(self.tables, "table"), if self.tables == 1 { "waits" } else { "wait" });
+        let tables_wait = shown::counted_as(self.tables, "table waits", "tables wait");
         let overlap = if self.has_queue { ", and raise `node.slots` if it can take more requests" } else { "" };
         match self.constraint.cause {
             Cause::Source => {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use skein_decisions::machine::{Step, next};
 use skein_decisions::schedule::BatchLimit;
 use skein_ledger::migration::{Migration, Phase};
@@ -45,10 +46,7 @@ pub fn waits_for(
             format!("its newest files to stay unchanged until {} (`follow.settle`)", shown::time(until))
         }
         Obstacle::Retry(time) => next_attempt(time),
-        Obstacle::Dependency(policies) => {
-            let names: Vec<&str> = policies.iter().map(|policy| policy.0.as_str()).collect();
-            format!("all tables of {} to be published", names.join(", "))
-        }
+        Obstacle::Dependency(policies) => format!("all tables of {} to be published", policies.iter().join(", ")),
         Obstacle::Limit(_) | Obstacle::Slot(_) if migration.running() > 0 => return None,
         Obstacle::Limit(limit) => turn_under(&limit),
         Obstacle::Planning | Obstacle::Slot(_) if is_all_drained(state) => "a node that is not drained".to_owned(),

@@ -111,8 +111,7 @@ impl Happened {
             let (word, nodes) = (if nodes.len() == 1 { "node" } else { "nodes" }, nodes.join(", "));
             let concerned = match count {
                 0 => String::new(),
-                1 => "; this concerns 1 migration".to_owned(),
-                many => format!("; this concerns {} migrations", shown::number(many)),
+                _ => format!("; this concerns {}", shown::counted(count, "migration")),
             };
             return format!("{word} {nodes}: {detail}{concerned}");
         }

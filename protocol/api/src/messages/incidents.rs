@@ -168,11 +168,6 @@ fn done_at(state: &State, record: &PolicyRecord) -> Option<u64> {
     state.latest_ends(name).find(|(_, migration)| !state.is_superseded(migration)).map(|(at, _)| at)
 }
 
-/// A policy's migrations without those that a later generation replaced.
-pub(super) fn current<'a>(state: &'a State, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
-    state.all_migrations_of(record).filter(|one| !state.is_superseded(one))
-}
-
 /// Whether the policies of a group have migrations under way that may meet the same cause.
 pub(super) fn may_grow(state: &State, cause: &Cause, group: &Group<'_>) -> bool {
     let policies: BTreeSet<&PolicyName> =

@@ -1,5 +1,6 @@
 //! A message for a chat, and for e-mail. Names and reasons come from users' files, so they must stay text in both.
 
+use itertools::Itertools;
 use serde_json::{Value, json};
 use skein_ledger::outbox::MessageText;
 
@@ -39,25 +40,25 @@ fn adaptive_card(text: &MessageText, site: &str) -> Value {
 /// Google Chat refuses unknown fields, and has no escapes for the brackets of its links and mentions.
 fn google_chat(text: &MessageText, site: &str) -> Value {
     let inert = |line: &String| one_line(line).replace('<', "‹").replace('>', "›").replace('`', "'");
-    let (details, page) = (text.details.iter().map(inert).collect::<Vec<_>>().join("\n"), &text.page);
+    let (details, page) = (text.details.iter().map(inert).join("\n"), &text.page);
     json!({ "text": format!("<{site}{page}|{}>\n```\n{details}\n```\nNext: {}", inert(&text.title), inert(&text.next)) })
 }
 
 /// The body for Slack.
 #[must_use]
 pub fn slack(text: &MessageText, site: &str) -> Value {
-    let details: Vec<String> = text.details.iter().map(|line| inert(line).replace('`', "'")).collect();
+    let details = text.details.iter().map(|line| inert(line).replace('`', "'")).join("\n");
     let (title, next, page) = (inert(&text.title), inert(&text.next), text.page.replace('&', "&amp;"));
-    let body = format!("<{site}{page}|{title}>\n```\n{}\n```\nNext: {next}", details.join("\n"));
+    let body = format!("<{site}{page}|{title}>\n```\n{details}\n```\nNext: {next}");
     json!({ "text": body, "unfurl_links": false })
 }
 
 /// The subject and the plain text of an e-mail.
 #[must_use]
 pub fn email(text: &MessageText, site: &str) -> (String, String) {
-    let details: Vec<String> = text.details.iter().map(|line| format!("  {}", one_line(line))).collect();
+    let details = text.details.iter().map(|line| format!("  {}", one_line(line))).join("\n");
     let (title, next) = (one_line(&text.title), one_line(&text.next));
-    let body = format!("{title}\n\n{}\n\nNext: {next}\n\n{site}{}\n", details.join("\n"), text.page);
+    let body = format!("{title}\n\n{details}\n\nNext: {next}\n\n{site}{}\n", text.page);
     (format!("[Skein] {title}"), body)
 }
 

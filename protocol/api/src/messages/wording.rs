@@ -12,7 +12,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::shown::{self, number};
 use skein_policy::Approver;
 
-use super::incidents::{Cause, Incident, current};
+use super::incidents::{Cause, Incident};
 use crate::api::{CutoverView, encoded};
 
 /// Tables, policies or nodes that a message names. Further ones are counted.
@@ -193,7 +193,7 @@ fn outage(state: &State, resource: &Resource) -> MessageText {
 }
 
 fn done(state: &State, policy: &PolicyName) -> MessageText {
-    let all: Vec<&Migration> = state.policies().get(policy).into_iter().flat_map(|one| current(state, one)).collect();
+    let all: Vec<&Migration> = state.migrations_of_policy(policy).filter(|one| !state.is_superseded(one)).collect();
     let count = |phase: Phase| all.iter().filter(|one| one.phase == phase).count() as u64;
     let (result, next) = match count(Phase::Compared) {
         0 => ("published", "Read the report, then point readers at the new tables."),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use skein_ledger::Migration;
 use skein_ledger::policies::PolicyRecord;
 
@@ -28,11 +29,11 @@ pub(super) fn of_jobs(record: &PolicyRecord, tables: &[&Migration]) -> String {
     }
     let mut duties = Vec::new();
     if !masked.is_empty() {
-        duties.push(format!("mask {}", Vec::from_iter(masked).join(", ")));
+        duties.push(format!("mask {}", masked.iter().join(", ")));
     }
     if !others.is_empty() {
-        let keys: Vec<String> = others.iter().map(|key| format!("`{key}`")).collect();
-        duties.push(format!("apply the policy's {} rules", keys.join(", ")));
+        let keys = others.iter().map(|key| format!("`{key}`")).join(", ");
+        duties.push(format!("apply the policy's {keys} rules"));
     }
     if duties.is_empty() { String::new() } else { format!(" From now on, your jobs must {}.", duties.join(", and ")) }
 }

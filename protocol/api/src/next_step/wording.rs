@@ -167,7 +167,7 @@ impl StepSubject<'_> {
     /// A step whose command changes these tables and no others.
     fn action(&self, kind: NextKind, label: &str, summary: String, verb: &str, flag: Option<&str>) -> NextStep {
         let mut step = self.make(kind, label, summary, &[verb]);
-        let all = self.record.migrations.iter().filter_map(|id| self.state.migration(*id));
+        let all = self.state.all_migrations_of(self.record);
         if self.tables.len() > 1 && all.filter(|table| is_reached_by_policy(kind, table)).count() == self.tables.len() {
             step.command.extend(["--policy".to_owned(), self.policy().to_owned()]);
         } else {
@@ -341,7 +341,7 @@ impl StepSubject<'_> {
             Some(readers) => {
                 let summary =
                     format!("The old table {table} was recently read by {readers}. Move them to the new table.");
-                let command = ["usage", "show", &self.first.id.to_string()];
+                let command = ["usage", "show", &self.id()];
                 self.make(NextKind::MoveConsumers, "Move the readers", summary, &command)
             }
             None => {
@@ -454,7 +454,7 @@ impl StepSubject<'_> {
             format!("The probation of {} has ended.{}", self.name(), recent_readers(self.state, &self.tables));
         let mut until = None;
         if scope == Scope::Several {
-            let tables = self.record.migrations.iter().filter_map(|id| self.state.migration(*id));
+            let tables = self.state.all_migrations_of(self.record);
             let watched = tables.filter_map(Migration::handover).filter(|handover| handover.retired.is_none());
             until = watched.map(|handover| handover.probation_until).filter(|end| *end > self.now).min();
         }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use skein_ledger::consumers::MOVE_WRITERS;
 use skein_ledger::tasks::{Comparison, Depth};
 use skein_ledger::{Migration, Phase, State};
@@ -183,10 +184,10 @@ impl<'a> ItemChecks<'a> {
         if stale.is_empty() {
             return None;
         }
-        let names: Vec<String> = stale.iter().map(|(name, _)| name.to_string()).collect();
+        let names = stale.iter().map(|(name, _)| name).join(", ");
         open(format!(
             "column types change, so Trino or Athena may refuse {} as stale: run the statements that recreate each view before the cut-over",
-            shown::shortened(&names.join(", "), 300)
+            shown::shortened(&names, 300)
         ))
     }
 

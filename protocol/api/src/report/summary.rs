@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use skein_ledger::entry::PlanSummary;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_ledger::migration::{HistoryItem, Migration, Phase};
@@ -296,9 +297,7 @@ impl Sum {
 
     fn failures(&self) -> Vec<Failures> {
         let all = self.failures.iter().map(|(code, migrations)| Failures { code: *code, migrations: *migrations });
-        let mut all: Vec<Failures> = all.collect();
-        all.sort_by_key(|failures| std::cmp::Reverse(failures.migrations));
-        all
+        all.sorted_by_key(|failures| std::cmp::Reverse(failures.migrations)).collect()
     }
 }
 
@@ -309,7 +308,7 @@ fn over_time(lines: &[DatasetLine]) -> OverTime {
         let others = lines.iter().filter(|line| matches!(line.phase, Phase::RolledBack | Phase::Quarantined));
         published.chain(others.map(|line| (line.phase, line.since)))
     };
-    let (Some(first), Some(last)) = (ends().map(|(_, at)| at).min(), ends().map(|(_, at)| at).max()) else {
+    let Some((first, last)) = ends().map(|(_, at)| at).minmax().into_option() else {
         return OverTime::default();
     };
     let fits = |seconds: &u64| last / 1000 / seconds - first / 1000 / seconds < MAX_STEPS;

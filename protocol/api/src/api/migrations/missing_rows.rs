@@ -79,9 +79,8 @@ fn described(files: &LateFiles) -> String {
         parts.push(format!("new or changed files in {}{names}", partitions(files.partition_count)));
     }
     if files.stray_count > 0 {
-        let noun = if files.stray_count == 1 { "file" } else { "files" };
         let names = named(&files.strays, files.stray_count);
-        parts.push(format!("{} {noun} outside of its partitions{names}", shown::number(files.stray_count)));
+        parts.push(format!("{} outside of its partitions{names}", shown::counted(files.stray_count, "file")));
     }
     parts.join(" and ")
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::access::Approval;
@@ -81,8 +82,8 @@ impl AffectedTables {
                 VersionEffect::NewRules => "Published tables that get new rules",
                 VersionEffect::LeftOut => "Published tables that leave the policy",
             };
-            let named = Vec::from_iter(tables.iter().take(NAMED).map(ToString::to_string));
-            let names = shown::and_more(named.join(", "), (tables.len() - named.len()) as u64);
+            let names =
+                shown::and_more(tables.iter().take(NAMED).join(", "), tables.len().saturating_sub(NAMED) as u64);
             Self { effect, tables, summary: format!("{label}: {names}") }
         }))
     }
@@ -219,7 +220,7 @@ impl GivenApproval {
     /// The approvers, separated by commas.
     #[must_use]
     pub fn names(approvals: &[Self]) -> String {
-        Vec::from_iter(approvals.iter().map(|one| one.by.as_str())).join(", ")
+        approvals.iter().map(|one| &one.by).join(", ")
     }
 }
 
