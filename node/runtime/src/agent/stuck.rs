@@ -283,7 +283,7 @@ async fn improve(core: &Arc<Core>, number: u64, record: &ProposalRecord) -> Resu
     let Some(first) = all.first() else { return Ok(()) };
     let mut answer = ProposalBody::default();
     if let Some(asked) = asked {
-        answer = Group::of_record(core, &asked).await?.advice.body;
+        answer = accept::body(core, &asked).await?;
     }
     // A model that was away has not been asked.
     if answer.exchanges.iter().all(|exchange| exchange.reply.is_empty()) {

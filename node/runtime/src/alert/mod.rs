@@ -24,7 +24,7 @@ const PERIOD_MILLIS: u64 = 10_000;
 
 /// Starts to deliver alerts, if a webhook is configured.
 pub fn start(core: &Arc<Core>) -> Option<Courier> {
-    let fleet = source::name(core);
+    let fleet = core.fleet_name();
     let delivery = Delivery::new(core.env.outbound.clone(), core.config.alerts.clone()?, fleet.clone());
     let watched = Watched { quorum: QuorumWatch::new(fleet, core.node), settled_at: None };
     Some(Courier::start(core, Alerts { delivery, watched: Mutex::new(watched) }))

@@ -98,7 +98,7 @@ pub struct Core {
     /// The tables that this node is dropping at the moment.
     pub drops: Mutex<skein_decisions::machine::drops::DropsInFlight>,
     pub(crate) outlines: Mutex<skein_decisions::index::OutlineCache>,
-    pub(crate) readiness: readiness_cache::ReadinessCache,
+    pub(crate) readiness: Mutex<readiness_cache::ReadinessCache>,
     pub(crate) inventory: inventory_cache::InventoryCache,
     /// Work that takes no slot at the moment.
     pub waiting: Waiting,
@@ -234,7 +234,7 @@ impl Core {
 
     /// Whether this node has a session, and nobody can have taken its place meanwhile.
     pub fn has_session(&self) -> bool {
-        self.fleet.may_act(self.env.clock.monotonic())
+        self.fleet.session.may_act(self.monotonic())
     }
 
     /// Whether this node may work on tables: it has a session, and no member of the fleet has an earlier stored format.
@@ -278,6 +278,11 @@ impl Core {
             seeds.extend(others.filter_map(|member| member.seat.address.parse::<Address>().ok()));
         });
         seeds
+    }
+
+    /// The other nodes that have a session.
+    pub(crate) fn other_nodes(&self) -> Vec<NodeId> {
+        self.ledger.read(|state| state.active_except(self.node).map(|member| member.node).collect())
     }
 
     /// Whether this node can sign certificates.
@@ -385,7 +390,7 @@ impl Core {
         if !self.may_act() && !self.may_act_soon().await {
             return Err(Failure::transient(self.no_session()));
         }
-        let _call = self.fleet.health.begin_call(self.env.clock.monotonic());
+        let _call = self.fleet.health.begin_call(self.monotonic());
         let acting = AssertUnwindSafe(act(self.data_plane()?)).catch_unwind();
         match acting.await {
             Ok(Err(failure)) => {

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
 use skein_model::connection::Ability;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId};
@@ -12,7 +11,7 @@ use skein_model::round::SourceViews;
 use skein_protocol::readiness::{ColumnTypes, StoredTimes};
 
 #[derive(Debug, Default)]
-pub(crate) struct Remembered {
+pub(crate) struct ReadinessCache {
     /// With the monotonic time of their reading.
     pub(crate) views: BTreeMap<ConnectionName, (Duration, Arc<SourceViews>)>,
     /// With the monotonic time of the catalog's answer.
@@ -21,13 +20,4 @@ pub(crate) struct Remembered {
     pub(crate) column_types: BTreeMap<MigrationId, (Duration, Arc<ColumnTypes>)>,
     /// With the plan that told them.
     pub(crate) times: BTreeMap<MigrationId, (Hash256, StoredTimes)>,
-}
-
-#[derive(Debug, Default)]
-pub(crate) struct ReadinessCache(Mutex<Remembered>);
-
-impl ReadinessCache {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Remembered> {
-        self.0.lock()
-    }
 }

@@ -7,9 +7,8 @@ use super::Core;
 
 /// Records a caller's entry; a refusal is an error.
 pub async fn record(core: &Core, entry: Entry, actor: &str) -> Result<(), Problem> {
-    match core.ledger.propose(entry, actor).await {
-        Ok((_, Answer::Refused(problem))) => Err(problem),
-        Ok(_) => Ok(()),
-        Err(error) => Err(error.problem()),
+    match core.ledger.propose(entry, actor).await? {
+        (_, Answer::Refused(problem)) => Err(problem),
+        _ => Ok(()),
     }
 }

@@ -151,7 +151,7 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
 /// # Errors
 /// When the ledger does not take the request.
 pub async fn sync_tables(core: &Core, tables: &[MigrationId], limit: Duration) -> Result<(), Problem> {
-    core.record(Entry::SyncRequested { migrations: tables.to_vec() }).await.map_err(|error| error.problem())?;
+    core.record(Entry::SyncRequested { migrations: tables.to_vec() }).await?;
     let is_syncing = |state: &State, table: &Migration| {
         let is_open = table.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
         is_open && table.phase == Phase::Committed && state.outage_of(table).is_none()

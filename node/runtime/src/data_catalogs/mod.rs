@@ -35,9 +35,7 @@ enum Told {
 impl From<DocumentError> for Undelivered {
     fn from(error: DocumentError) -> Self {
         match error {
-            DocumentError::Bad(problem) => {
-                Self { why: problem.to_string(), is_lasting: true, retry_after: None, status: None }
-            }
+            DocumentError::Bad(problem) => Self { is_lasting: true, ..problem.to_string().into() },
             DocumentError::Ledger(error) => error.to_string().into(),
         }
     }

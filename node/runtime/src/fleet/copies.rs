@@ -148,7 +148,7 @@ pub(super) async fn rescue(core: &Core, node: NodeId) -> Result<(), LedgerError>
         return Ok(());
     }
     let gathered = core.ledger.blobs().gather(core.ledger.read(State::documents)).await?;
-    if !gathered.absent.is_empty() && gathered.silent.contains(&node) && others(core).contains(&node) {
+    if !gathered.absent.is_empty() && gathered.silent.contains(&node) && core.other_nodes().contains(&node) {
         let why = format!("node {node} does not answer, and may have the last copy of a document");
         return Err(LedgerError::Unavailable { why });
     }
@@ -177,12 +177,8 @@ pub(super) async fn hand_over(core: &Core) {
 /// The voters that stay, and learners where those are few.
 fn heirs(core: &Core) -> Vec<NodeId> {
     let voters = core.ledger.raft_view().voters;
-    let staying = others(core).into_iter().filter(|node| !core.fleet.gossip.is_leaving(*node));
+    let staying = core.other_nodes().into_iter().filter(|node| !core.fleet.gossip.is_leaving(*node));
     let (mut heirs, learners): (Vec<NodeId>, Vec<NodeId>) = staying.partition(|node| voters.contains(node));
     heirs.extend(learners.into_iter().take(HOLDERS.saturating_sub(heirs.len())));
     heirs
-}
-
-fn others(core: &Core) -> Vec<NodeId> {
-    core.ledger.read(|state| state.active_except(core.node).map(|member| member.node).collect())
 }

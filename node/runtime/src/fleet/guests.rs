@@ -46,17 +46,14 @@ impl Reserved<'_> {
         let over = self.slots.saturating_sub(slots);
         self.slots -= over;
         let mut held = self.core.fleet.guests.lock();
+        // Guests that came meanwhile have used up their part.
         held.reserved = held.reserved.saturating_sub(over);
     }
 }
 
 impl Drop for Reserved<'_> {
     fn drop(&mut self) {
-        {
-            let mut held = self.core.fleet.guests.lock();
-            // Guests that came meanwhile have used up their part.
-            held.reserved = held.reserved.saturating_sub(self.slots);
-        }
+        self.keep(0);
         // Whatever was decided meanwhile left these slots out.
         self.core.supervisor().wake();
     }

@@ -84,9 +84,8 @@ const REPLACED: Duration = Duration::from_secs(8);
 /// Tells the fleet that this node leaves: its place among the voters is taken, its documents are copied, what it owns is adopted.
 pub async fn say_goodbye(core: &Core) {
     let Some(session) = core.session_number() else { return };
-    let others = core.ledger.read(|state| state.active_except(core.node).count());
     // Without a quorum nobody hears a goodbye: the others find out.
-    if others == 0 || !has_quorum(core) {
+    if core.other_nodes().is_empty() || !has_quorum(core) {
         return;
     }
     let votes = || core.ledger.raft_view().voters.contains(&core.node);

@@ -29,7 +29,7 @@ struct QuorumMessages {
 
 impl MessageOutbox {
     pub(super) fn new(core: &Core, config: Arc<MessagesConfig>) -> Self {
-        let watch = QuorumWatch::new(source::name(core), core.node);
+        let watch = QuorumWatch::new(core.fleet_name(), core.node);
         Self { config, quorum: Mutex::new(QuorumMessages { watch, unsent: Vec::new() }) }
     }
 

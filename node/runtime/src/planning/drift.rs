@@ -11,13 +11,13 @@ use skein_ledger::{Migration, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::plan::Plan;
-use skein_model::problem::Code;
+use skein_model::problem::{Code, Problem};
 use skein_policy::Policy;
 use skein_protocol::api::MigrationRow;
 
 use crate::core::drifts::DriftKey;
 use crate::core::{Core, DocumentError};
-use crate::published::{FollowError, Published};
+use crate::published::Published;
 
 const TABLES_AT_ONCE: usize = 8;
 
@@ -41,9 +41,8 @@ pub async fn rules_of(core: &Core, first: Plan, index: Option<TableIndex>) -> Re
 
 /// A table's index, if the table has had rounds. Its groups may not be loaded.
 pub async fn index_after_rounds(core: &Core, migration: &Migration) -> Result<Option<TableIndex>, DocumentError> {
-    let had_rounds = migration.following.as_ref().is_some_and(|following| following.rounds > 0);
     match Published::of(migration) {
-        Some(published) if had_rounds => published.index_root(core).await.map(Some),
+        Some(published) if migration.round_count() > 0 => published.index_root(core).await.map(Some),
         _ => Ok(None),
     }
 }
@@ -162,7 +161,7 @@ pub async fn try_compare(
 async fn compare(core: &Core, migration: Migration, policy: Arc<Policy>) -> PublishedTable {
     let mut unknown = PublishedTable { effect: RulesEffect::Unknown, ..PublishedTable::unchanged(&migration) };
     try_compare(core, migration, policy).await.unwrap_or_else(|error| {
-        let problem = FollowError::from(error).into_problem();
+        let problem = Problem::from(error);
         unknown
             .warnings
             .push(format!("its rules cannot be compared with the policy: {}: {}", problem.what, problem.why));

@@ -31,8 +31,8 @@ impl FollowError {
     /// The problem to show, without the class that decides about retries.
     pub fn into_problem(self) -> Problem {
         match self {
-            Self::Failed(Failure { problem, .. }) | Self::Document(DocumentError::Bad(problem)) => problem,
-            Self::Document(DocumentError::Ledger(error)) => error.problem(),
+            Self::Failed(failure) => failure.problem,
+            Self::Document(error) => error.into(),
             Self::Deferred(_) => unexpected_deferral(),
         }
     }

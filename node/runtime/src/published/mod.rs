@@ -68,7 +68,7 @@ impl Published {
         Some(Self {
             migration: migration.id,
             run: migration.run,
-            rounds: following.map_or(0, |following| following.rounds),
+            rounds: migration.round_count(),
             connection: migration.target_connection.clone(),
             name: migration.working_name().clone(),
             uuid: intent.table.uuid,

@@ -116,15 +116,17 @@ impl Published {
         checks_files: bool,
     ) -> Result<RejectsTable, Failure> {
         let Some(planned) = index.rules.table(Output::Rejects) else { return Ok(RejectsTable::Unplanned) };
-        let name = || (planned.connection.clone(), planned.name.clone());
-        let (connection, table) = name();
-        match core.act(|plane| plane.load(connection, table)).await?.filter(|found| !found.tombstone) {
+        match core
+            .act(|plane| plane.load(planned.connection.clone(), planned.name.clone()))
+            .await?
+            .filter(|found| !found.tombstone)
+        {
             Some(found) if found.uuid != PlannedRejects::uuid(self.migration) => return Ok(RejectsTable::Replaced),
             Some(_) => {}
             None => return Ok(RejectsTable::Dropped),
         }
-        let (connection, table) = name();
-        let Some(head) = core.act(|plane| plane.target_head(connection, table)).await? else {
+        let Some(head) = core.act(|plane| plane.target_head(planned.connection.clone(), planned.name.clone())).await?
+        else {
             return Ok(RejectsTable::Dropped);
         };
         let table = JudgedTable { index, output: Output::Rejects, guests: &[] };

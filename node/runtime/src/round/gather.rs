@@ -21,8 +21,7 @@ pub(crate) async fn gather(core: Arc<Core>) {
     loop {
         crate::core::idle::until_followed(&core).await;
         sleep(ASK_EVERY).await;
-        let others: Vec<NodeId> =
-            core.ledger.read(|state| state.active_except(core.node).map(|member| member.node).collect());
+        let others = core.other_nodes();
         let ask = async |node: NodeId, after: u64| {
             (node, core.fleet.peers.call::<_, (u64, Vec<PollTime>)>(node, Kind::Polls, &after, DEADLINE).await)
         };

@@ -12,7 +12,6 @@ pub(super) mod slot_times;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use skein_decisions::fleet::load::PeerLoad;
 use skein_model::ids::NodeId;
@@ -70,11 +69,6 @@ impl Fleet {
             config,
             peers,
         }
-    }
-
-    /// Whether this node may act: it has a session, and nobody can have taken its place meanwhile.
-    pub(crate) fn may_act(&self, monotonic: Duration) -> bool {
-        self.session.may_act(monotonic)
     }
 
     /// Begins nothing more.

@@ -149,25 +149,18 @@ async fn check_network(core: &Core, token: Hash256, from: IpAddr) -> Result<(), 
 pub(super) async fn renew(core: &Core, from: NodeId, frame: &[u8]) -> Result<Vec<u8>, Problem> {
     let request: RenewRequest = decode_call(Kind::Renew, frame)?;
     require_same_release(core, frame)?;
-    request.check().map_err(|error| {
-        Problem::new(Code::RequestInvalid, "the request for a certificate", error.to_string(), "correct it")
-    })?;
+    request.check().map_err(invalid_request)?;
     if request.node != from {
         // Its ledger is lost, and with it the right to its name: it goes on under another one.
         let address = core.ledger.read(|state| state.member(from).map(|member| member.seat.address.clone()));
         let entry = Entry::MemberReplaced { old: from, new: request.node, address: address.unwrap_or_default() };
-        match core.ledger.propose(entry, ACTOR).await {
-            Ok((_, Answer::Refused(problem))) => return Err(problem),
-            // The ledger takes any known id for a repeated request.
-            Ok(_) if core.ledger.read(|state| state.member(request.node).is_none_or(|new| new.replaces.is_none())) => {
-                let why = format!("node {} is a member already", request.node);
-                return Err(Problem::new(Code::JoinRefused, "the certificate", why, "start the node again"));
-            }
-            Ok(_) => {
-                tracing::warn!(was = %from, now = %request.node, "a node has lost its ledger and comes back as another")
-            }
-            Err(error) => return Err(error.problem()),
+        record(core, entry, ACTOR).await?;
+        // The ledger takes any known id for a repeated request.
+        if core.ledger.read(|state| state.member(request.node).is_none_or(|new| new.replaces.is_none())) {
+            let why = format!("node {} is a member already", request.node);
+            return Err(Problem::new(Code::JoinRefused, "the certificate", why, "start the node again"));
         }
+        tracing::warn!(was = %from, now = %request.node, "a node has lost its ledger and comes back as another");
     }
     encode_answer(frame, &signed(core, request.node, request.csr, None).await?)
 }
@@ -206,10 +199,9 @@ pub async fn sign_api(core: &Core, csr: Vec<u8>, names: &ApiNames) -> Result<Sig
 
 /// A member asks this node, which has the authority's key, to sign the certificate of its API.
 pub(super) async fn sign_api_of(core: &Core, from: NodeId, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let invalid = |why: String| Problem::new(Code::RequestInvalid, "the request for a certificate", why, "correct it");
     let request: ApiSignRequest = decode_call(Kind::SignApi, frame)?;
-    request.check().map_err(|error| invalid(error.to_string()))?;
-    let names = ApiNames::new(request.names).map_err(|error| invalid(error.to_string()))?;
+    request.check().map_err(invalid_request)?;
+    let names = ApiNames::new(request.names).map_err(invalid_request)?;
     tracing::info!(%from, names = ?names.to_vec(), "the API of a node gets a certificate");
     let csr = request.csr;
     let signed = with_authority(core, move |authority, entropy, now| authority.sign_api(&csr, &names, entropy, now));
@@ -283,6 +275,10 @@ async fn renew_if_due(core: &Core) -> Result<(), Problem> {
     core.identity.exchange(installed.map_err(failed)?);
     tracing::info!("the certificate was renewed");
     Ok(())
+}
+
+fn invalid_request(why: impl ToString) -> Problem {
+    Problem::new(Code::RequestInvalid, "the request for a certificate", why.to_string(), "correct it")
 }
 
 fn failed(why: impl std::fmt::Display) -> Problem {

@@ -78,10 +78,7 @@ pub async fn bottleneck(core: &Core, is_shown: impl Fn(&PolicyRecord) -> bool) -
 }
 
 async fn collect_reports(core: &Core) -> FleetTimes {
-    let others: Vec<NodeId> = core.ledger.read(|state| {
-        let others = state.active_except(core.node);
-        others.map(|member| member.node).collect()
-    });
+    let others = core.other_nodes();
     let mut times = FleetTimes::default();
     times.merge(&core.slot_meter.report());
     for answer in join_all(others.into_iter().map(|node| ask(core, node))).await {

@@ -18,11 +18,6 @@ use crate::core::recording::record;
 use crate::fleet::copies;
 pub use crate::fleet::{age_millis, has_quorum, history, issue_token, view};
 
-/// The name of the fleet: the beginning of the hash of its authority.
-pub(crate) fn name(core: &Core) -> String {
-    core.fleet_name()
-}
-
 /// Makes a join token worthless, named by the hash of its secret.
 pub async fn revoke_token(core: &Core, token: Hash256, reason: &str, actor: &str) -> Result<(), Problem> {
     record(core, Entry::JoinTokenRevoked { token, reason: reason.to_owned() }, actor).await

@@ -150,11 +150,14 @@ fn new_tables<'a>(
         return None;
     }
     // Without access rules, a table belongs to the team that migrates it.
-    let migrations =
-        |record: &'_ PolicyRecord| record.migrations.clone().into_iter().filter_map(|id| state.migration(id));
     let is_foreign =
         |other: &&PolicyRecord| other.policy.owner != *team && other.policy.source_connection == *connection;
-    let foreign = state.policies().values().filter(is_foreign).filter(|_| rules.access.is_none()).flat_map(migrations);
+    let foreign = state
+        .policies()
+        .values()
+        .filter(is_foreign)
+        .filter(|_| rules.access.is_none())
+        .flat_map(|other| state.all_migrations_of(other));
     let taken: BTreeSet<&TableName> =
         foreign.filter(|migration| migration.phase != Phase::Cancelled).map(|migration| &migration.dataset).collect();
     datasets.retain(|(table, _)| !taken.contains(table));

@@ -85,7 +85,7 @@ impl Poll {
             published: Published::of(migration)?,
             state: KnownState {
                 uuid: first.table.uuid,
-                rounds: following.map_or(0, |following| following.rounds),
+                rounds: migration.round_count(),
                 source_tables: migration.datasets().count(),
             },
             lag: following.map(|following| following.lag.clone()).unwrap_or_default(),

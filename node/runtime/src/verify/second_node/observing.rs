@@ -11,7 +11,6 @@ use skein_rpc::observe::{ObserveCall, Observed, source_fingerprints, target_fing
 use skein_wire::Kind;
 
 use crate::core::Core;
-use crate::published::FollowError;
 use crate::published::listing::list_all;
 
 /// The fingerprints that this node finds now.
@@ -25,7 +24,7 @@ pub(crate) async fn fingerprints(core: &Core, observed: Observed) -> Result<Vec<
                 listing => listing?,
             };
             let computed = core.compute(move || source_fingerprints(&listing, partitions.as_ref())).await;
-            computed.map_err(|error| Failure::transient(FollowError::from(error).into_problem()))
+            computed.map_err(|error| Failure::transient(error.into()))
         }
         Observed::Files(_, files) => {
             let mut fingerprints = Vec::new();
