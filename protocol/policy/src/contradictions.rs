@@ -12,8 +12,7 @@ use skein_model::partitioning::Transform;
 use super::clean::{CleanRule, KeepOne};
 use super::criteria::BatchComparison;
 use super::document::{Policy, Strategy};
-use super::error::{Path, PolicyCode};
-use super::merge::{self, Conflict};
+use super::error::Path;
 use super::rules::{CharRule, IfExists, ListedRule, RenameColumn, SchemaRules};
 use super::target::{IfTableExists, PartitionBy, Partitioning};
 
@@ -22,7 +21,6 @@ pub(super) struct Finding {
     pub(super) path: Path,
     /// Line and column within the text that stands there, where a part of it is meant.
     pub(super) within: Option<(u32, u32)>,
-    pub(super) code: PolicyCode,
     pub(super) message: String,
     pub(super) hint: Option<String>,
 }
@@ -110,7 +108,14 @@ fn repeated<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<usize> {
 impl Finder<'_> {
     fn say(&mut self, path: Path, message: impl Into<String>, hint: Option<&str>) {
         let (message, hint) = (message.into(), hint.map(str::to_owned));
-        self.findings.push(Finding { path, within: None, code: PolicyCode::PolicyContradiction, message, hint });
+        self.findings.push(Finding { path, within: None, message, hint });
+    }
+
+    /// Reports each `(holds, path, message)` that holds.
+    fn say_each(&mut self, all: &[(bool, &str, &str)]) {
+        for (_, path, message) in all.iter().filter(|(holds, ..)| *holds) {
+            self.say(Path::of(path), *message, None);
+        }
     }
 
     /// Moves what was said since there were `before` findings to a column within an expression.
@@ -127,10 +132,9 @@ impl Finder<'_> {
         if source.include.iter().all(covered) {
             self.say(Path::of("spec.source.exclude"), "everything that `include` selects is excluded", None);
         }
-        let one = matches!(source.include.as_slice(), [glob] if glob.is_exact());
         let spec = &self.policy.spec;
         let mut rejects = spec.rejects.iter().flat_map(|rejects| &rejects.table);
-        if !one && spec.target.name.has_table() && rejects.any(|table| !table.has_table()) {
+        if !source.selects_one() && spec.target.name.has_table() && rejects.any(|table| !table.has_table()) {
             let message = "several targets would share one table of rejects: `{table}` is missing";
             self.say(Path::of("spec.rejects.table"), message, Some("for example \"{database}.{table}_rejects\""));
         }
@@ -361,13 +365,26 @@ impl Finder<'_> {
 
     fn merges_and_changes(&mut self) {
         let (spec, target) = (&self.policy.spec, &self.policy.spec.target);
-        for Conflict { path, message, hint } in merge::conflicts(spec) {
-            self.say(Path::of(path), message, hint);
+        let merges = spec.strategy == Strategy::Merge;
+        if !merges && spec.source.has_selection() && !spec.source.selects_one() && !target.name.has_table() {
+            let message = "several tables can be selected, and all would get one name: `{table}` is missing";
+            self.say(
+                Path::of("spec.target.name"),
+                message,
+                Some("for example \"{database}.{table}\"; or set strategy: merge"),
+            );
         }
         let upserts = target.if_exists == Some(IfTableExists::Upsert);
         let keeps_one = spec.clean.iter().any(|rule| matches!(rule, CleanRule::KeepOne(_)));
         let renames = spec.renames();
         let all = [
+            (
+                merges && spec.validate.witness.is_some(),
+                "spec.validate.witness",
+                "a witness is asked about one table, and a merge has several",
+            ),
+            (merges && renames, "spec.cutover.rename", "a table has one name, and a merge has several sources"),
+            (!merges && target.origin_column.is_some(), "spec.target.originColumn", "it is only for `strategy: merge`"),
             (target.upsert.is_some() && !upserts, "spec.target.upsert", "it is only for `ifExists: upsert`"),
             (
                 target.upsert.is_none() && upserts,
@@ -385,9 +402,7 @@ impl Finder<'_> {
                 "a table that exists has readers of its own, who need its name",
             ),
         ];
-        for (_, path, message) in all.into_iter().filter(|(holds, ..)| *holds) {
-            self.say(Path::of(path), message, None);
-        }
+        self.say_each(&all);
         if spec.strategy == Strategy::Compare {
             self.comparison();
         }
@@ -407,9 +422,7 @@ impl Finder<'_> {
                 "`strategy: compare` plans at once, so its targets must exist",
             ),
         ];
-        for (_, path, message) in all.into_iter().filter(|(holds, ..)| *holds) {
-            self.say(Path::of(path), message, None);
-        }
+        self.say_each(&all);
     }
 
     fn examples(&mut self) {
@@ -427,7 +440,7 @@ impl Finder<'_> {
         }
         for (key, set) in [("count", approval.count > 1), ("notBySubmitter", approval.not_by_submitter)] {
             if set {
-                let message = "nobody is asked to approve: `required` is false".to_owned();
+                let message = "nobody is asked to approve: `required` is false";
                 self.say(Path::of(&format!("spec.approval.{key}")), message, Some("leave one of them out"));
             }
         }
@@ -436,7 +449,7 @@ impl Finder<'_> {
     fn cutover(&mut self) {
         let Some(rules) = &self.policy.spec.cutover else { return };
         if self.policy.spec.cutover_gates().contains(&super::ReadinessKey::Engines) {
-            let message = "Skein cannot see how engines are set up, so no cut-over could begin".to_owned();
+            let message = "Skein cannot see how engines are set up, so no cut-over could begin";
             self.say(Path::of("spec.cutover.require"), message, Some("leave `engines` out"));
         }
         if rules.timeout <= rules.quiet {
@@ -451,7 +464,7 @@ impl Finder<'_> {
         let validate = &self.policy.spec.validate;
         if validate.witness.is_some() && !validate.each_batch.contains(&BatchComparison::Checksum) {
             let message = "without `checksum` in `eachBatch` nothing ties the new table to what the witness says";
-            self.say(Path::of("spec.validate.witness"), message.to_owned(), Some("leave `eachBatch` out"));
+            self.say(Path::of("spec.validate.witness"), message, Some("leave `eachBatch` out"));
         }
     }
 

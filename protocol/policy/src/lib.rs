@@ -124,8 +124,8 @@ fn decode_and_check(text: &str) -> Result<Policy, Vec<PolicyError>> {
             (tree::Value::Scalar(scalar), Some((line, column))) => scalar.position_of(text, line, column),
             _ => node.at,
         };
-        let (code, message, hint) = (finding.code, finding.message, finding.hint);
-        errors.push(PolicyError { code, message, path, line: at.line, column: at.column, hint });
+        let error = tree::fault(PolicyCode::PolicyContradiction, at, finding.message, finding.hint.as_deref());
+        errors.push(PolicyError { path, ..error });
     }
     if errors.is_empty() { Ok(policy) } else { Err(in_order(errors)) }
 }

@@ -9,36 +9,6 @@ use skein_model::problem::{Code, Problem};
 
 use super::document::{Policy, Spec, Strategy};
 
-/// A key that needs a merge, or that a merge cannot have.
-pub(super) struct Conflict {
-    pub(super) path: &'static str,
-    pub(super) message: &'static str,
-    pub(super) hint: Option<&'static str>,
-}
-
-pub(super) fn conflicts(spec: &Spec) -> Vec<Conflict> {
-    let mut found = Vec::new();
-    let mut say = |path, message, hint| found.push(Conflict { path, message, hint });
-    if spec.strategy == Strategy::Merge {
-        if spec.validate.witness.is_some() {
-            say("spec.validate.witness", "a witness is asked about one table, and a merge has several", None);
-        }
-        if spec.renames() {
-            say("spec.cutover.rename", "a table has one name, and a merge has several sources", None);
-        }
-    } else {
-        let selects_one = matches!(spec.source.include.as_slice(), [glob] if glob.is_exact());
-        if spec.source.has_selection() && !selects_one && !spec.target.name.has_table() {
-            let message = "several tables can be selected, and all would get one name: `{table}` is missing";
-            say("spec.target.name", message, Some("for example \"{database}.{table}\"; or set strategy: merge"));
-        }
-        if spec.target.origin_column.is_some() {
-            say("spec.target.originColumn", "it is only for `strategy: merge`", None);
-        }
-    }
-    found
-}
-
 /// Records in `owners` that `dataset` is published as `target`.
 ///
 /// # Errors

@@ -127,6 +127,11 @@ impl Source {
         !self.include.is_empty() && !self.include.iter().chain(&self.exclude).any(Glob::is_blank)
     }
 
+    /// Whether `include` names exactly one table.
+    pub(crate) fn selects_one(&self) -> bool {
+        matches!(self.include.as_slice(), [glob] if glob.is_exact())
+    }
+
     /// How the files of `dataset` are read if it is not published yet. Of several rules that set the same key, the first counts.
     #[must_use]
     pub fn reading_of(&self, dataset: &TableName) -> ReadOptions {

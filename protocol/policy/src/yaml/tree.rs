@@ -164,7 +164,7 @@ pub(super) fn parse(text: &str, dialect: Dialect, errors: &mut Vec<PolicyError>)
     Ok(builder.root)
 }
 
-pub(super) fn fault(code: PolicyCode, at: Position, message: impl Into<String>, hint: Option<&str>) -> PolicyError {
+pub(crate) fn fault(code: PolicyCode, at: Position, message: impl Into<String>, hint: Option<&str>) -> PolicyError {
     PolicyError {
         code,
         message: message.into(),
