@@ -85,10 +85,7 @@ fn shares_change(path: &str, base: &Value, one: &Value, other: &Value) -> bool {
         return true;
     }
     let keys: BTreeSet<&String> = values.into_iter().filter_map(Value::as_object).flat_map(Map::keys).collect();
-    keys.into_iter().any(|key| {
-        let inner = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
-        shares_change(&inner, &base[key], &one[key], &other[key])
-    })
+    keys.into_iter().any(|key| shares_change(&path_of(path, key), &base[key], &one[key], &other[key]))
 }
 
 /// Releases differ in the defaults that they write. A document that is no policy is compared as it is.
@@ -103,11 +100,15 @@ fn compare(path: String, before: Option<&Value>, after: Option<&Value>, changes:
     if let (Some(Value::Object(before)), Some(Value::Object(after))) = (before, after) {
         let keys: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
         for key in keys {
-            let inner = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
-            compare(inner, before.get(key), after.get(key), changes);
+            compare(path_of(&path, key), before.get(key), after.get(key), changes);
         }
     } else if before != after {
         let is_exempt = EXEMPT_KEYS.iter().any(|key| is_within(&path, key));
         changes.push(KeyChange { path, before: before.cloned(), after: after.cloned(), is_exempt });
     }
+}
+
+/// The path of `key` within `outer`, which is empty for the whole document.
+pub(crate) fn path_of(outer: &str, key: &str) -> String {
+    if outer.is_empty() { key.to_owned() } else { format!("{outer}.{key}") }
 }

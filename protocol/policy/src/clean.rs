@@ -87,12 +87,11 @@ impl Decode for CleanRule {
         decoder.object(node, |fields| {
             let duplicates = fields.optional("dropDuplicates");
             let keep_one = fields.optional("keepOne");
-            let at = fields.at();
             match (duplicates, keep_one) {
                 (Some(_), Some(keep_one)) => {
                     let message = "an item holds one rule, but this one has several";
                     let hint = Some("write one item for each rule; they are applied in order".to_owned());
-                    fields.decoder().report(at, PolicyCode::PolicyContradiction, message, hint);
+                    fields.decoder.report(node.at, PolicyCode::PolicyContradiction, message, hint);
                     Self::KeepOne(keep_one)
                 }
                 (None, Some(keep_one)) => Self::KeepOne(keep_one),
@@ -101,7 +100,7 @@ impl Decode for CleanRule {
                     // With a key that is unknown, that is the error.
                     if fields.holds_only(&["dropDuplicates", "keepOne"]) {
                         let message = "a rule is missing: `dropDuplicates` or `keepOne`";
-                        fields.decoder().report(at, PolicyCode::PolicyMissingKey, message, None);
+                        fields.decoder.report(node.at, PolicyCode::PolicyMissingKey, message, None);
                     }
                     Self::KeepOne(KeepOne::blank())
                 }

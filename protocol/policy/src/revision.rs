@@ -72,7 +72,7 @@ impl Revision {
 fn key(policy: &Policy, dataset: &TableName, schema_of: SchemaOf) -> Hash256 {
     let mut spec =
         Spec { follow: None, examples: Vec::new(), approval: Default::default(), ..general(policy.clone()).spec };
-    let read = policy.spec.source.read.iter().filter(|rule| rule.datasets.iter().any(|glob| glob.matches(dataset)));
+    let read = policy.spec.source.read_rules(dataset);
     spec.source.read = read.map(|rule| super::ReadRule { datasets: Vec::new(), ..rule.clone() }).collect();
     let own = (schema_of(&policy.spec, dataset), tolerated(&policy.spec, dataset).collect::<Vec<_>>());
     Hash256::of_document(&(spec, own)).expect("a policy always has a JSON form")

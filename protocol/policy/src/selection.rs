@@ -161,7 +161,7 @@ impl Source {
         self.read_rules(dataset).find_map(|rule| rule.file_types)
     }
 
-    fn read_rules(&self, dataset: &TableName) -> impl DoubleEndedIterator<Item = &ReadRule> {
+    pub(crate) fn read_rules(&self, dataset: &TableName) -> impl DoubleEndedIterator<Item = &ReadRule> {
         self.read.iter().filter(move |rule| rule.datasets.iter().any(|glob| glob.matches(dataset)))
     }
 

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 
 use super::of_policy::{SAYING, part, without, written};
 use super::write::Layout;
-use crate::changes::with_defaults;
+use crate::changes::{path_of, with_defaults};
 use crate::yaml::decode::Decode as _;
 use crate::{CutoverRules, Follow, Policy, SparkEngine, Verify, Witness};
 
@@ -181,10 +181,6 @@ fn merge(path: &str, base: &Json, theirs: &Json, own: &Json, overridden: &mut Ve
 fn keys_of<'a>(one: &'a Json, other: &'a Json) -> Option<Vec<&'a String>> {
     let one = one.as_object()?;
     Some(one.keys().chain(other.as_object()?.keys().filter(|key| !one.contains_key(*key))).collect())
-}
-
-fn path_of(outer: &str, key: &str) -> String {
-    if outer.is_empty() { key.to_owned() } else { format!("{outer}.{key}") }
 }
 
 /// A missing list is an empty one, unless the two mean different things.

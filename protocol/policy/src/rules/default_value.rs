@@ -82,13 +82,7 @@ impl DefaultValue {
             decoder.wrong_type(node, "a single value");
             return Self::default();
         };
-        match canonical(scalar.text(), scalar.meaning(), data_type) {
-            Ok(text) => Self(Some(text)),
-            Err(bad) => {
-                decoder.report(node.at, PolicyCode::PolicyBadDefault, bad.message, bad.hint);
-                Self::default()
-            }
-        }
+        Self(decoder.accept(node, PolicyCode::PolicyBadDefault, canonical(scalar.text(), scalar.meaning(), data_type)))
     }
 }
 
@@ -97,51 +91,38 @@ fn canonical(text: &str, meaning: Meaning, data_type: &DataType) -> Result<Strin
     if text.chars().count() > MAX_DEFAULT_CHARS {
         return Err(BadText::new(format!("a default has at most {MAX_DEFAULT_CHARS} characters")));
     }
-    let refused = |what: &str| Err(BadText::new(format!("`{text}` is not a value of type {data_type}: {what}")));
-    match data_type {
-        DataType::String if meaning == Meaning::Text => Ok(text.to_owned()),
-        DataType::String => {
-            refused("a string is expected").map_err(|bad| bad.hint(format!("put it in quotes: \"{text}\"")))
+    let refused = |what: &str| BadText::new(format!("`{text}` is not a value of type {data_type}: {what}"));
+    let if_valid = |is_valid: bool| is_valid.then(|| text.to_owned());
+    let (value, expected) = match data_type {
+        DataType::String if meaning == Meaning::Text => return Ok(text.to_owned()),
+        DataType::String => return Err(refused("a string is expected").hint(format!("put it in quotes: \"{text}\""))),
+        DataType::Boolean => {
+            (text.to_ascii_lowercase().parse::<bool>().ok().map(|value| value.to_string()), "true or false is expected")
         }
-        DataType::Boolean => match text.to_ascii_lowercase().as_str() {
-            truth @ ("true" | "false") => Ok(truth.to_owned()),
-            _ => refused("true or false is expected"),
-        },
-        DataType::Int => match whole(text, meaning) {
-            Some(value) if i32::try_from(value).is_ok() => Ok(value.to_string()),
-            _ => refused("a whole number of 32 bits is expected"),
-        },
-        DataType::BigInt => match whole(text, meaning) {
-            Some(value) => Ok(value.to_string()),
-            None => refused("a whole number of 64 bits is expected"),
-        },
-        DataType::Float => match text.parse::<f32>() {
-            Ok(value) if value.is_finite() => Ok(text.to_owned()),
-            _ => refused("a finite number is expected"),
-        },
-        DataType::Double => match text.parse::<f64>() {
-            Ok(value) if value.is_finite() => Ok(text.to_owned()),
-            _ => refused("a finite number is expected"),
-        },
-        DataType::Decimal { precision, scale } => match decimal(text, usize::from(*precision), usize::from(*scale)) {
-            Some(value) => Ok(value),
-            None => refused("too many digits, or no plain decimal number"),
-        },
-        DataType::Date => match is_date(text) {
-            true => Ok(text.to_owned()),
-            false => refused("a day such as 2024-01-31 is expected"),
-        },
-        DataType::Timestamp => match timestamp(text) {
-            Some(value) => Ok(value),
-            None => refused("a time such as 2024-01-31T12:00:00 is expected, without a zone"),
-        },
-        DataType::TimestampTz => match text.strip_suffix('Z').and_then(timestamp) {
-            Some(value) => Ok(format!("{value}Z")),
-            None => refused("an instant such as 2024-01-31T12:00:00Z is expected"),
-        },
-        _ => Err(BadText::new(format!("columns of type {data_type} can be added with null only"))
-            .hint("leave `default` out")),
-    }
+        DataType::Int => {
+            let value = whole(text, meaning).filter(|value| i32::try_from(*value).is_ok());
+            (value.map(|value| value.to_string()), "a whole number of 32 bits is expected")
+        }
+        DataType::BigInt => {
+            (whole(text, meaning).map(|value| value.to_string()), "a whole number of 64 bits is expected")
+        }
+        DataType::Float => (if_valid(text.parse::<f32>().is_ok_and(f32::is_finite)), "a finite number is expected"),
+        DataType::Double => (if_valid(text.parse::<f64>().is_ok_and(f64::is_finite)), "a finite number is expected"),
+        DataType::Decimal { precision, scale } => {
+            (decimal(text, usize::from(*precision), usize::from(*scale)), "too many digits, or no plain decimal number")
+        }
+        DataType::Date => (if_valid(is_date(text)), "a day such as 2024-01-31 is expected"),
+        DataType::Timestamp => (timestamp(text), "a time such as 2024-01-31T12:00:00 is expected, without a zone"),
+        DataType::TimestampTz => (
+            text.strip_suffix('Z').and_then(timestamp).map(|value| value + "Z"),
+            "an instant such as 2024-01-31T12:00:00Z is expected",
+        ),
+        _ => {
+            let bad = BadText::new(format!("columns of type {data_type} can be added with null only"));
+            return Err(bad.hint("leave `default` out"));
+        }
+    };
+    value.ok_or_else(|| refused(expected))
 }
 
 /// A whole number: as YAML read it (which knows 0x1F), or from a text.

@@ -91,16 +91,8 @@ impl NameTemplate {
     #[must_use]
     pub fn render(&self, dataset: &TableName) -> TableName {
         let fill = |part: &str| {
-            let mut filled = String::new();
-            let mut rest = part;
-            while let Some((before, after)) = rest.split_once('{') {
-                filled.push_str(before);
-                let (placeholder, after) = after.split_once('}').unwrap_or((after, ""));
-                filled.push_str(if placeholder == "table" { &dataset.table } else { &dataset.database });
-                rest = after;
-            }
-            filled.push_str(rest);
-            filled
+            let pieces = part.split("{table}").map(|piece| piece.replace("{database}", &dataset.database));
+            pieces.collect::<Vec<_>>().join(dataset.table.as_str())
         };
         let (database, table) = self.text.split_once('.').unwrap_or(("", &self.text));
         TableName::new(fill(database), fill(table))

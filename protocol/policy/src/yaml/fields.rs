@@ -16,7 +16,7 @@ type ParseText = fn(&str) -> Result<String, BadText>;
 
 /// The keys of one mapping.
 pub(crate) struct Fields<'d, 'n, 't> {
-    decoder: &'d mut Decoder<'t>,
+    pub(crate) decoder: &'d mut Decoder<'t>,
     at: Position,
     entries: &'n [Entry],
     /// It is no mapping at all; nothing more is said of its keys.
@@ -106,16 +106,6 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
     /// True when it is a mapping without other keys than these.
     pub(crate) fn holds_only(&self, keys: &[&str]) -> bool {
         !self.broken && self.entries.iter().all(|entry| keys.contains(&entry.key.as_str()))
-    }
-
-    /// Where the mapping stands.
-    pub(crate) fn at(&self) -> Position {
-        self.at
-    }
-
-    /// For errors about the mapping as a whole.
-    pub(crate) fn decoder(&mut self) -> &mut Decoder<'t> {
-        self.decoder
     }
 
     fn missing(&mut self, key: &str) {

@@ -72,8 +72,7 @@ impl Scalar {
         let (start, end) = (self.span.start.index(), self.span.end.index());
         let raw: Vec<char> = document.chars().skip(start).take(end.saturating_sub(start)).collect();
         let offset = self.raw_offset(&raw, wanted);
-        let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
-        let mut position = Position { line: number(self.span.start.line()), column: number(self.span.start.col()) + 1 };
+        let mut position = Position::of(&self.span.start);
         for c in &raw[..offset.min(raw.len())] {
             match c {
                 '\n' => position = Position { line: position.line + 1, column: 1 },

@@ -56,7 +56,7 @@ pub(crate) struct Position {
 impl Position {
     pub(crate) const START: Self = Self { line: 1, column: 1 };
 
-    fn of(marker: &Marker) -> Self {
+    pub(super) fn of(marker: &Marker) -> Self {
         // A document of bounded size has fewer lines and columns than u32 can count.
         let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
         Self { line: number(marker.line()).max(1), column: number(marker.col()).saturating_add(1) }
