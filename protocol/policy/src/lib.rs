@@ -33,8 +33,7 @@ pub use changes::{EXEMPT_KEYS, KeyChange, changed_keys, keeps_changes};
 pub use clean::{CleanRule, Direction, Duplicates, KeepOne, Nulls, OrderBy};
 pub use criteria::{AnomalyMode, ColumnGlob, Example, Rejects, RowCheck};
 pub use criteria::{
-    Approval, Approver, BatchComparison, Check, FinalComparison, MAX_AFTER, MAX_APPROVALS, MAX_ATTEMPTS, MAX_PARALLEL,
-    MAX_PRIORITY, OnDifference, Run, Tolerances, Validate,
+    Approval, Approver, BatchComparison, Check, FinalComparison, MAX_APPROVALS, OnDifference, Run, Tolerances, Validate,
 };
 pub use document::{AgentRules, ApiVersion, AutoAccept, Kind, Metadata, Policy, Spec, Strategy};
 pub use draft::{Addition, ColumnWish, Draft, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks};
@@ -44,31 +43,25 @@ pub use error::{PolicyCode, PolicyError};
 pub use follow::finish::{CutoverRules, ReadinessKey, StopWriters, Verify};
 pub use follow::{Follow, NewColumns, Recreated};
 pub use quantity::{
-    DataSize, FileSize, MAX_DATA_BYTES, MAX_FILE_BYTES, MAX_MEMORY_BYTES, MAX_WAIT_SECONDS, MIN_DATA_BYTES,
-    MIN_FILE_BYTES, MIN_MEMORY_BYTES, MemorySize, Percent, RangeSize, TimeLimit, bytes_of, duration_of, seconds_of,
+    DataSize, FileSize, MAX_FILE_BYTES, MemorySize, Percent, RangeSize, TimeLimit, bytes_of, duration_of, seconds_of,
     size_text,
 };
 pub use revision::Revision;
 pub use rules::*;
 pub use selection::{ReadRule, RenameInFiles, Source, TableMatch, window_of_document};
 pub use spark::SparkEngine;
-pub use target::properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS, may_carry_over};
-pub use target::{
-    IfTableExists, MAX_FORMAT_VERSION, MAX_TEMPLATE_CHARS, MAX_ZSTD_LEVEL, MIN_FORMAT_VERSION, MIN_ZSTD_LEVEL,
-    NameTemplate, PartitionBy, Partitioning, PartitioningMode, Target, Upsert,
-};
+pub use target::properties::{MAX_PROPERTIES, may_carry_over};
+pub use target::{IfTableExists, NameTemplate, PartitionBy, Partitioning, PartitioningMode, Target, Upsert};
 pub use unused_masks::{MaskSearch, UnusedMask};
-pub use witness::{IfUnavailable, MAX_PARTITIONS, MAX_QUERIES, Witness};
+pub use witness::{IfUnavailable, MAX_PARTITIONS, Witness};
 pub use yaml::decode::BadText;
 use yaml::decode::{Decode as _, Decoder};
 pub use yaml::deserializer::YamlDeserializer;
 pub use yaml::document::{YamlDocument, read_yaml};
 pub use yaml::mismatch::Mismatch;
-pub use yaml::names::{
-    MAX_COLUMN_CHARS, MAX_LABEL_CHARS, MAX_NAME_CHARS, MAX_OWNER_CHARS, MAX_PROSE_CHARS, check_owner,
-};
+pub use yaml::names::{MAX_COLUMN_CHARS, MAX_NAME_CHARS, check_owner};
 use yaml::tree;
-pub use yaml::tree::{MAX_DOCUMENT_BYTES, MAX_DOCUMENT_DEPTH, MAX_DOCUMENT_VALUES};
+pub use yaml::tree::MAX_DOCUMENT_BYTES;
 
 /// Most errors that are reported of one document; what follows is rarely news.
 pub const MAX_ERRORS: usize = 100;

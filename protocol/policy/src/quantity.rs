@@ -14,22 +14,22 @@ use super::yaml::tree::Node;
 use super::yaml::values::as_text;
 
 /// Least memory of a batch: one row group of an ordinary Parquet file and its encoders.
-pub const MIN_MEMORY_BYTES: u64 = 16 << 20;
+const MIN_MEMORY_BYTES: u64 = 16 << 20;
 /// Most memory of a batch: more than any node has, and far from overflow.
-pub const MAX_MEMORY_BYTES: u64 = 1 << 40;
+const MAX_MEMORY_BYTES: u64 = 1 << 40;
 /// Least size of data files: below it, opening a file costs more than reading it.
-pub const MIN_FILE_BYTES: u64 = 1 << 20;
+const MIN_FILE_BYTES: u64 = 1 << 20;
 /// Most: an upload in parts of 8 MiB takes 10,000 of them, and no reader wants more.
 pub const MAX_FILE_BYTES: u64 = 64 << 30;
 
 /// Least amount of a source's data that a limit may name.
-pub const MIN_DATA_BYTES: u64 = 1 << 20;
+const MIN_DATA_BYTES: u64 = 1 << 20;
 /// Most: more than any table has.
-pub const MAX_DATA_BYTES: u64 = 1 << 60;
+const MAX_DATA_BYTES: u64 = 1 << 60;
 /// The least range gives each partition a statement of its own.
 const MIN_RANGE_BYTES: u64 = 1 << 10;
 /// The longest time of a policy.
-pub const MAX_WAIT_SECONDS: u64 = 366 * 24 * 3_600;
+const MAX_WAIT_SECONDS: u64 = 366 * 24 * 3_600;
 
 const UNITS: [(&str, u64); 3] = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
 

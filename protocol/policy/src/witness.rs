@@ -11,7 +11,7 @@ use super::yaml::section::section;
 use super::yaml::values::choice;
 
 /// Most queries at once that a policy may allow: more than any HiveServer2 takes by default.
-pub const MAX_QUERIES: u32 = 100;
+const MAX_QUERIES: u32 = 100;
 /// Most partitions of one query: beyond, metastores and planners of queries give up.
 pub const MAX_PARTITIONS: u32 = 100_000;
 

@@ -22,15 +22,15 @@ pub use column_glob::ColumnGlob;
 pub use rows::{Example, Rejects, RowCheck};
 
 /// Highest priority.
-pub const MAX_PRIORITY: u8 = 100;
+const MAX_PRIORITY: u8 = 100;
 /// Most approvals that a policy may want of a plan: more people than that review nothing together.
 pub const MAX_APPROVALS: u8 = 10;
 /// Most batches of one policy at once: more than the slots of any fleet.
-pub const MAX_PARALLEL: u32 = 10_000;
+const MAX_PARALLEL: u32 = 10_000;
 /// Most attempts at a batch. The pauses between them grow to five minutes, so this is more than a working day.
-pub const MAX_ATTEMPTS: u32 = 100;
+const MAX_ATTEMPTS: u32 = 100;
 /// Most policies that a policy waits for: more than a person keeps in mind.
-pub const MAX_AFTER: usize = 100;
+const MAX_AFTER: usize = 100;
 
 section! {
     /// The checks. Any difference pauses the migration, and nothing is published.

@@ -24,15 +24,15 @@ use super::yaml::values::{as_text, choice};
 pub use existing::{IfTableExists, Upsert};
 
 /// Longest template; what it renders to is bounded by the catalog.
-pub const MAX_TEMPLATE_CHARS: usize = 255;
+const MAX_TEMPLATE_CHARS: usize = 255;
 /// Oldest version of Iceberg's format that is written: version 1 knows neither sequence numbers nor deletions of rows.
-pub const MIN_FORMAT_VERSION: u8 = 2;
+const MIN_FORMAT_VERSION: u8 = 2;
 /// Newest version of Iceberg's format that is written.
-pub const MAX_FORMAT_VERSION: u8 = 3;
+const MAX_FORMAT_VERSION: u8 = 3;
 /// Least level of zstd.
-pub const MIN_ZSTD_LEVEL: u8 = 1;
+const MIN_ZSTD_LEVEL: u8 = 1;
 /// Greatest level of zstd.
-pub const MAX_ZSTD_LEVEL: u8 = 22;
+const MAX_ZSTD_LEVEL: u8 = 22;
 
 section! {
     /// Where the data goes.

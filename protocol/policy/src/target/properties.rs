@@ -13,7 +13,7 @@ use crate::yaml::values::texts_by_name;
 /// Most properties of a table: a metadata file is read whole, by every reader.
 pub const MAX_PROPERTIES: usize = 100;
 /// Longest name or value: what a Hive Metastore's own columns hold.
-pub const MAX_PROPERTY_CHARS: usize = 256;
+const MAX_PROPERTY_CHARS: usize = 256;
 
 /// Names that say what somebody else decides, and who.
 const TAKEN: [(&str, &str); 24] = [

@@ -9,13 +9,13 @@ use crate::error::PolicyCode;
 /// Longest name of a policy or connection: that of a DNS label, because names become parts of URLs and entity ids.
 pub const MAX_NAME_CHARS: usize = 63;
 /// Longest owner: an entity reference such as `group:default/team-playlists`.
-pub const MAX_OWNER_CHARS: usize = 128;
+const MAX_OWNER_CHARS: usize = 128;
 /// Longest column name, as in Hive's metastore.
 pub const MAX_COLUMN_CHARS: usize = 767;
 /// Longest key or value of a label, as in Kubernetes.
-pub const MAX_LABEL_CHARS: usize = 63;
+const MAX_LABEL_CHARS: usize = 63;
 /// Longest description or documentation.
-pub const MAX_PROSE_CHARS: usize = 4_000;
+const MAX_PROSE_CHARS: usize = 4_000;
 
 /// `[a-z0-9]([-a-z0-9]*[a-z0-9])?`, as DNS labels are.
 pub(crate) fn dns_label(text: &str) -> Result<String, BadText> {

@@ -14,9 +14,9 @@ use crate::error::{Path, PathSegment, PolicyCode, PolicyError};
 /// Largest document in bytes, both as written and after aliases are expanded. A policy with a thousand column rules has about a tenth of it.
 pub const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 /// Deepest nesting of lists and mappings. The deepest place of a policy is 7.
-pub const MAX_DOCUMENT_DEPTH: usize = 16;
+const MAX_DOCUMENT_DEPTH: usize = 16;
 /// Most keys and values of a document, counted after aliases are replaced by what they stand for.
-pub const MAX_DOCUMENT_VALUES: usize = 20_000;
+const MAX_DOCUMENT_VALUES: usize = 20_000;
 
 /// The rules by which a document is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
