@@ -129,6 +129,11 @@ pub(crate) fn token_at(tokens: &[Token<'_>], at: usize) -> Option<usize> {
     (tokens.get(position)?.start <= at).then_some(position)
 }
 
+/// The bytes from the first token to the last. There must be at least one.
+pub(crate) fn extent(tokens: &[Token<'_>]) -> Range<usize> {
+    tokens[0].start..tokens[tokens.len() - 1].end()
+}
+
 fn quoted_length(text: &str) -> Option<usize> {
     let (bytes, mut at) = (text.as_bytes(), 1);
     loop {

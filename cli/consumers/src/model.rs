@@ -87,7 +87,7 @@ impl Consultation<'_> {
         } else {
             "a model rewrote the statement, which stays open until it is verified"
         };
-        for one in unit.rewrite.uses.iter_mut().filter(|one| one.is_pending()) {
+        for one in unit.rewrite.pending() {
             one.changes = [change.to_owned()].into();
             one.obstacles.clear();
             one.doubts.clear();

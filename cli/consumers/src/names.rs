@@ -209,8 +209,13 @@ impl<'a> Tables<'a> {
 
     /// The catalog and a dot, if new names need one.
     pub(crate) fn catalog_prefix(&self) -> String {
-        self.catalog().map(|catalog| quoted(catalog) + ".").unwrap_or_default()
+        prefix_of(self.catalog())
     }
+}
+
+/// The quoted name and a dot, to put before another name; empty if there is none.
+pub(crate) fn prefix_of(name: Option<&str>) -> String {
+    name.map(|name| quoted(name) + ".").unwrap_or_default()
 }
 
 /// Whether a name begins with a catalog that is called after another database. Any other catalog may be the metastore's.

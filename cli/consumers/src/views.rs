@@ -14,7 +14,7 @@ use skein_protocol::consumers::{ColumnFate, Mapping, TableMapping, ViewMapping};
 
 use crate::Options;
 use crate::edit::{Edit, applied_to_text};
-use crate::names::{MOVED_MARK, Tables, lost_columns, old_shape, quoted, quoted_table};
+use crate::names::{MOVED_MARK, Tables, lost_columns, old_shape, prefix_of, quoted, quoted_table};
 use crate::sql::{self, Session, rules::missing_rows};
 use crate::verify::{PolicyRule, Sessions, Verdict, Verifier, before_cutover, compare, control};
 
@@ -332,14 +332,7 @@ fn qualified(tables: &Tables<'_>, ViewMapping { definition, .. }: &ViewMapping) 
     let session = Session { database: Some(definition.database.clone()), ..Session::default() };
     let edits = sql::alone(tables, (&definition.query, &session), |site, statement| {
         let missing = |name: &std::ops::Range<usize>| match definition.query[name.clone()].matches('.').count() {
-            0 => Some(
-                tables
-                    .legacy_catalog()
-                    .into_iter()
-                    .chain([definition.database.as_str()])
-                    .map(|part| quoted(part) + ".")
-                    .collect(),
-            ),
+            0 => Some(prefix_of(tables.legacy_catalog()) + &prefix_of(Some(&definition.database))),
             1 => tables.legacy_catalog().map(|catalog| format!("{catalog}.")),
             _ => None,
         };

@@ -14,7 +14,7 @@ use skein_protocol::consumers::TableMapping;
 
 use crate::code::line_start;
 use crate::mentions::is_word_char;
-use crate::names::{MOVED_MARK, Tables, quoted};
+use crate::names::{MOVED_MARK, Tables, prefix_of};
 use crate::reader::{Mark, Reader, Reading, Unit};
 use crate::repository::Source;
 use crate::sql::doubt::{Doubt, DoubtKind};
@@ -154,7 +154,7 @@ pub(crate) fn apply(reader: Reader<'_, '_>, reading: &mut Reading<'_>) {
             None if unit.sql.is_some() => source.text[unit.range.clone()].to_owned(),
             None => file_code.at(unit.range.start),
         };
-        unit.review.catalog = tables.writers_catalog().map(|catalog| quoted(catalog) + ".").unwrap_or_default();
+        unit.review.catalog = prefix_of(tables.writers_catalog());
         unit.fingerprint = fingerprint(&unit.review.code, unit, unit.rewrite.writes());
         settle(source, tables, unit);
     }

@@ -15,7 +15,7 @@ use skein_model::hash::Hash256;
 use crate::aside::AsideReason;
 use crate::code::{Code, Hole, indentation, line_start, range_in};
 use crate::edit::{Edit, on_one_line};
-use crate::lexer::Token;
+use crate::lexer::{Token, extent};
 use crate::mentions::Mentions;
 use crate::names::Tables;
 use crate::repository::versions::CommonSql;
@@ -150,7 +150,7 @@ impl<'m> Unit<'m> {
 
     /// Holds it until the user answers.
     pub(crate) fn ask(&mut self, question: &Question) {
-        self.rewrite.uses.iter_mut().filter(|one| one.is_pending()).for_each(|one| one.refuse(question.note()));
+        self.rewrite.pending().for_each(|one| one.refuse(question.note()));
         self.question = Some(question.clone());
     }
 
@@ -285,7 +285,7 @@ impl<'a, 'm> Reader<'a, 'm> {
         reading: &mut Reading<'m>,
         rewrite: impl Fn(Site<'_, 'm>) -> Rewrite<'m>,
     ) -> Unit<'m> {
-        let range = tokens[0].start..tokens[tokens.len() - 1].end();
+        let range = extent(tokens);
         let holes: Vec<(&Hole, bool, Vec<Value>)> = tokens
             .iter()
             .flat_map(|token| {

@@ -133,7 +133,7 @@ impl<'m> Reader<'_, 'm> {
         });
         reading.session.database_variable = None;
         for tokens in sql::statements(&all) {
-            let bytes = tokens[0].start..tokens[tokens.len() - 1].end();
+            let bytes = lexer::extent(tokens);
             let tokens_digest = super::digest::tokens_digest(code, tokens);
             let mut parsed = match parse(code, tokens) {
                 Ok(parsed) => parsed,

@@ -14,7 +14,7 @@ use super::rules;
 use super::scopes::{Column, Walker};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{Cursor, Kind, has_token};
-use crate::names::{Legacy, quoted, successors};
+use crate::names::{Legacy, prefix_of, quoted, successors};
 
 /// Columns that tell where a row is stored.
 const VIRTUAL_COLUMNS: &str = "input__file__name|block__offset__inside__file|row__id";
@@ -161,7 +161,7 @@ impl<'m> Walker<'_, 'm> {
         });
         let alias = self.scopes[level][position].alias.as_ref().filter(|_| is_contested);
         self.qualifying.extend(alias.map(|_| hit.table));
-        alias.map(|alias| format!("{}.", quoted(alias))).unwrap_or_default()
+        prefix_of(alias.map(String::as_str))
     }
 
     /// Refuses a column that is gone, and one whose values change unless it only `is_output`.

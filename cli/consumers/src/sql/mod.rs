@@ -225,7 +225,12 @@ impl<'m> Use<'m> {
     }
 }
 
-impl Rewrite<'_> {
+impl<'m> Rewrite<'m> {
+    /// The uses that have yet to move.
+    pub(crate) fn pending(&mut self) -> impl Iterator<Item = &mut Use<'m>> {
+        self.uses.iter_mut().filter(|one| one.is_pending())
+    }
+
     pub(crate) fn writes(&self) -> bool {
         self.uses.iter().any(|one| one.writes)
     }
@@ -251,13 +256,13 @@ impl Rewrite<'_> {
         if !self.edits.is_empty() || self.uses.iter().any(|one| !one.changes.is_empty()) {
             return self.hold(why);
         }
-        self.uses.iter_mut().filter(|one| one.is_pending()).for_each(|one| one.doubt(DoubtKind::Unchecked, why));
+        self.pending().for_each(|one| one.doubt(DoubtKind::Unchecked, why));
     }
 
     /// Holds all uses that have to move, unless one has an obstacle already. A doubt is not enough, since a mark can remove it.
     pub(crate) fn hold(&mut self, why: &str) {
         if self.uses.iter().all(|one| one.obstacles.is_empty()) {
-            self.uses.iter_mut().filter(|one| one.is_pending()).for_each(|one| one.refuse(why));
+            self.pending().for_each(|one| one.refuse(why));
         }
     }
 }
@@ -274,7 +279,7 @@ impl<'m> Site<'_, 'm> {
 
     /// The bytes of the whole statement.
     pub(crate) fn range(&self) -> Range<usize> {
-        self.bytes(&(0..self.tokens.len()))
+        lexer::extent(self.tokens)
     }
 
     fn has_hole(&self, token: usize) -> bool {

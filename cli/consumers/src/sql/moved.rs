@@ -85,8 +85,7 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, read
     let is_fixed =
         |column: &str| partition.iter().any(|item| item.len() > 2 && name(item).eq_ignore_ascii_case(column));
     if insert.overwrites {
-        let mut keys = partition_columns(table);
-        let names_partition = keys.all(|key| key.successor().is_some_and(is_fixed));
+        let names_partition = partition_columns(table).all(|key| key.successor().is_some_and(is_fixed));
         match site.tables.engine {
             LegacyEngine::Spark => {
                 check_overwrite(found, names_partition, site.known_mode());
@@ -191,8 +190,9 @@ impl<'a, 'm> MaskedReads<'a, 'm> {
     /// Whether the query's output `name` certainly has the masked values for `new`: it passes them on, and either its `qualifier`
     /// is such a read or the query has no other table.
     fn gives(&self, new: &NewColumn, name: &str, qualifier: Option<&Token<'_>>) -> bool {
-        let mut changed = rules::changed_columns(self.written);
-        let Some(old) = changed.find(|old| old.successor() == Some(&new.name)) else { return false };
+        let Some(old) = rules::changed_columns(self.written).find(|old| old.successor() == Some(&new.name)) else {
+            return false;
+        };
         let mut sources = self.uses.iter().filter(|one| rules::changes(one.table, old));
         let is_qualifier = |read: &&Use<'_>| {
             let after = self.tokens.partition_point(|token| token.start < read.range.end);

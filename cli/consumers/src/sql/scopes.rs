@@ -18,7 +18,9 @@ use super::statement::{Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::edit::Nesting;
 use crate::lexer::{Cursor, Span};
-use crate::names::{Legacy, has_column, has_same_shape, lost_columns, lost_name, old_column, old_shape, quoted};
+use crate::names::{
+    Legacy, has_column, has_same_shape, lost_columns, lost_name, old_column, old_shape, prefix_of, quoted,
+};
 use crate::sql::doubt::{Doubt, DoubtKind};
 
 /// A column that a part of a query sees.
@@ -359,8 +361,7 @@ impl<'m> Walker<'_, 'm> {
         }
         let mut items = Vec::new();
         for relation in relations {
-            let qualifier = relation.alias.as_ref().filter(|_| is_qualified).map(|alias| format!("{}.", quoted(alias)));
-            let qualifier = qualifier.unwrap_or_default();
+            let qualifier = prefix_of(relation.alias.as_deref().filter(|_| is_qualified));
             self.qualifying.extend(relation.table.filter(|_| is_qualified));
             match relation.table.filter(|table| changed.contains(table)).map(|table| &mut self.rewrite.uses[table]) {
                 Some(found) => {

@@ -140,8 +140,7 @@ impl<'m> Writer<'_, '_, 'm> {
         let (tokens, table) = (self.site.tokens, self.found.table);
         let part = |item: Span| {
             let name = tokens[item.start].content();
-            let column = old_column(table, &name);
-            let column = column
+            let column = old_column(table, &name)
                 .ok_or_else(|| format!("it names a column that {} does not have, or a variable does", table.old))?;
             if item.len() > 2
                 && column.cast_type() == "string"

@@ -8,7 +8,7 @@ use skein_protocol::consumers::TableMapping;
 use super::results::{Digest, digest, digest_query, nondeterminism};
 use super::steps::{SCRATCH, Write};
 use super::{EngineSession, Reply, Rows, Sessions, Verdict, Verifier};
-use crate::names::{Tables, quoted, quoted_table};
+use crate::names::{Tables, prefix_of, quoted, quoted_table};
 use crate::repository::MODE;
 use crate::sql::writes::new_values;
 
@@ -44,8 +44,7 @@ impl<'a> Copies<'a> {
         // The standard library's hashes have random keys.
         let id = format!("{:016x}", std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0));
         let name = |side: &str| format!("{}.skein_{side}_{id}", quoted(database));
-        let catalog = tables.catalog().or(tables.writers_catalog());
-        let prefix = catalog.map(|catalog| quoted(catalog) + ".").unwrap_or_default();
+        let prefix = prefix_of(tables.catalog().or(tables.writers_catalog()));
         let names = [name("old"), prefix + &name("new")];
         Ok(Self { table, id, names, values, kept_rows })
     }
