@@ -210,6 +210,7 @@ fn a_verification_settles_the_loss_of_older_evidence() {
 fn an_unpublished_table_is_planned_again() {
     simulate(async {
         let (site, _) = recovered(founded("  approval: { required: true }", Phase::Approval).await).await;
+        assert_eq!(site.get("/v1/migrations/db.a").await["next"]["command"], json!(["explain", CODE]));
         site.act("cancel", "a").await;
         site.until_at_rest().await;
         site.act("retry", "a").await;

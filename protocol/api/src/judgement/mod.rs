@@ -222,10 +222,14 @@ impl<'a> Judge<'a> {
             return None;
         }
         let is_cause = problem.as_ref().is_some_and(|problem| problem.code == Code::DocumentMissing);
-        let is_due = condition.is_cutover() || (Condition::Overdue..=Condition::Probation).contains(condition);
+        let is_approval = *condition == Condition::Approval;
+        // Before its publication, the document that it lacks is the plan to approve.
+        let lacks_plan = is_approval && !table.is_published();
+        let is_due =
+            is_approval || condition.is_cutover() || (Condition::Overdue..=Condition::Probation).contains(condition);
         let is_essential = is_due && state.lacks_essential_documents(table);
         let since = state.lacks_documents_since(table).or(is_essential.then_some(table.changed_at))?;
-        let replaces = is_cause || is_essential || !condition.needs_person();
+        let replaces = is_cause || lacks_plan || is_essential || !condition.needs_person();
         replaces.then(|| (Condition::MissingDocuments, since, state.documents_problem(table).map(Cow::Owned)))
     }
 }

@@ -43,7 +43,8 @@ impl Urgency {
 /// Merges the conditions that have the same step.
 fn condition_of_step<'a>(judge: &Judge<'a>, judged: &Judgement<'a>) -> Condition {
     let Judgement { state, table, now, mut condition, .. } = *judged;
-    let can_go_on = table.has_retired_source() || !table.is_stuck() && !state.lacks_essential_documents(table);
+    let is_stopped = table.is_stuck() || table.phase == Phase::Approval;
+    let can_go_on = table.has_retired_source() || !is_stopped && !state.lacks_essential_documents(table);
     if condition == Condition::MissingDocuments && can_go_on {
         let is_in_cutover = state.cutover_of(table).is_some_and(|cutover| !cutover.step.is_end());
         condition = if is_in_cutover { Condition::CutoverRuns } else { judge.progress(table, &judged.policy).0 };
