@@ -126,7 +126,7 @@ fn the_printed_steps_lead_from_an_assessment_to_the_retirement() {
         if sentence.contains("answer the question") {
             fs::write(jobs.join(".skein-engines"), "*.sql: spark\n").unwrap();
         }
-        if sentence.contains("on a branch") {
+        if sentence.contains("make the edits") {
             terminal.shell("git checkout -qb iceberg").ended_with(0);
         }
         if sentence.starts_with("commit") {
