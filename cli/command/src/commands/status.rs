@@ -26,7 +26,6 @@ pub(crate) fn run(client: &Client, policy: Option<&str>) -> Result<()> {
         return Ok(());
     }
     print_verdict(&status)?;
-    print_removals(&status)?;
     attention::tell(client, &status, policy);
     if !status.accepted_losses.is_empty() {
         let kinds = status.accepted_losses.iter().join(", ");
@@ -133,6 +132,7 @@ pub(crate) fn verdict(status: &Status) -> String {
     }
     let others = [
         (status.tables_in(Condition::needs_person), "needs attention", "need attention"),
+        (status.rows_removed_from_tables, "row removed by the last change", "rows removed by the last change"),
         (status.pending_versions.into(), "policy change pending", "policy changes pending"),
         (status.rejected_versions.into(), "policy change rejected", "policy changes rejected"),
         (count(status, &[Phase::Cancelled]), "cancelled", "cancelled"),
@@ -167,15 +167,6 @@ pub(crate) fn print_verdict(status: &Status) -> Result<()> {
         Some(lake) if lake.tables > 0 => output::print(&output::field("rows", 6, &lake.text())),
         _ => Ok(()),
     }
-}
-
-/// Prints by how many rows the last round or load of each table has shrunk it.
-pub(crate) fn print_removals(status: &Status) -> Result<()> {
-    if status.rows_removed_from_tables == 0 {
-        return Ok(());
-    }
-    let rows = output::counted(status.rows_removed_from_tables, "row");
-    output::print(&output::fitted(&format!("The tables' last changes left {rows} fewer; see `skein rounds TABLE`.\n")))
 }
 
 /// A status in one line, the most important first: a terminal may not have room for its end.

@@ -37,7 +37,6 @@ struct WaitResult<'a> {
 pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>) -> Result<Exit> {
     let (began, timeout) = (Instant::now(), timeout.map(Duration::from_secs));
     let client = &client.with_deadline(timeout);
-    let before = client.status(Some(policy))?;
     let mut status = final_status(client, policy, || timeout.is_some_and(|timeout| began.elapsed() >= timeout))?;
     let outdated = if at_rest(&status) { attention::with_old_rules(&client.current(), policy)? } else { Vec::new() };
     let lacks_masks = outdated.iter().any(|row| !row.unmasked.is_empty());
@@ -61,11 +60,6 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>) -> Result
             output::verdict(Tone::Bad, "Columns that the policy masks are still published in clear.")?;
         }
         status::print_verdict(&status)?;
-        let rows = |status: &Status| status.lake.as_ref().map(|lake| lake.rows);
-        // Other removals were made before this wait.
-        if before.rows_removed_from_tables != status.rows_removed_from_tables || rows(&status) < rows(&before) {
-            status::print_removals(&status)?;
-        }
     }
     if matches!(exit, Exit::TimedOut) {
         match status.next.as_ref().filter(|step| step.command.first().is_some_and(|verb| verb == "inbox")) {
