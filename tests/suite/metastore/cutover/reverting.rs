@@ -85,5 +85,6 @@ fn a_revert_after_the_first_night_changes_no_table_until_its_rows_are_given_up()
         assert_eq!(count(&format!("backhive.back_new.{table}")), 13);
         assert_eq!(count(&format!("backhive.back_new.{table} VERSION AS OF '{tag}' WHERE {filter}")), rows);
     }
-    assert!(node.cli.document(&["audit", "list"]).to_string().contains("gives up 22 rows"));
+    let audit = node.cli.document(&["audit", "list"]).to_string();
+    assert!(audit.contains("gives up the changes to 2 tables in 3 partitions (22 rows written)"), "{audit}");
 }
