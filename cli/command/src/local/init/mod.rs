@@ -4,6 +4,7 @@ mod first_policy;
 mod roots;
 mod takeover;
 
+use std::cell::OnceCell;
 use std::io::IsTerminal;
 use std::path::Path;
 
@@ -18,7 +19,7 @@ use super::address::{CatalogAddress, is_catalog};
 use super::connections::{absolute, lake};
 use super::node::OwnNode;
 use super::rules::COPY_POLICY;
-use super::source::{check_outside, is_iceberg, legacy_with_roots, tell_assumption};
+use super::source::{check_outside, is_iceberg, legacy_with_roots, root_of, tell_assumption};
 use super::state::Ledgers;
 use super::{masking_keys, secrets};
 use crate::args::InitArgs;
@@ -61,7 +62,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         Some(policy) => policy.spec.source.include.clone(),
         None => ask_for_patterns(arguments)?,
     };
-    let mut legacy = source_connection(arguments, &source, &selection, &[Path::new(&target), folder])?;
+    let (mut legacy, sample) = source_connection(arguments, &source, &selection, &[Path::new(&target), folder])?;
     check_outside(&legacy, Path::new(&target))?;
     check_outside(&legacy, folder)?;
     tell_assumption(&source, &legacy);
@@ -109,7 +110,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
 
     let node = OwnNode::temporary(&connections, &[])?;
     create_folder(folder)?;
-    let steps = notable_steps(&node.client, &connections["legacy"])?;
+    let steps = notable_steps(&node.client, &connections["legacy"], sample)?;
     let secrets_folder = folder.join("secrets");
     let has_secrets = secrets::move_to_files(&mut connections, &secrets_folder)?;
     if let Some(takeover) = &takeover {
@@ -162,9 +163,22 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
 }
 
 /// The connection to the source. Of a catalog, it reads the databases of the `selection`; of a folder, everything.
-fn source_connection(arguments: &InitArgs, source: &str, selection: &[Glob], written: &[&Path]) -> Result<Value> {
+///
+/// With it comes a table of those databases for the check, because the catalog's other tables are outside the allowed roots.
+fn source_connection(
+    arguments: &InitArgs,
+    source: &str,
+    selection: &[Glob],
+    written: &[&Path],
+) -> Result<(Value, Option<TableName>)> {
+    let sample = OnceCell::new();
     let connect = |wanted: &DatabaseScope| {
-        legacy_with_roots(source, &arguments.reading, wanted, &|tables| roots::merged(tables, written))
+        legacy_with_roots(source, &arguments.reading, wanted, &|tables| {
+            if let Some(table) = tables.iter().find(|table| !table.is_iceberg && root_of(table).is_some()) {
+                sample.get_or_init(|| table.name.clone());
+            }
+            roots::merged(tables, written)
+        })
     };
     let matching = |include| DatabaseScope::Matching { include, exclude: Vec::new() };
     let mut scope = DatabaseScope::Readable;
@@ -179,9 +193,9 @@ fn source_connection(arguments: &InitArgs, source: &str, selection: &[Glob], wri
         && let Ok(selected) = connect(&matching(selection.to_vec()))
         && is_iceberg(&selected)
     {
-        return Ok(selected);
+        return Ok((selected, None));
     }
-    Ok(legacy)
+    Ok((legacy, sample.into_inner()))
 }
 
 /// The next version of the policy that has `copied` some tables. It keeps its rules, and gains the guards of a `first` policy.
@@ -240,11 +254,11 @@ fn left_behind(takeover: &Takeover, new: Option<&str>, file: &Path) -> Result<Ve
 }
 
 /// Checks both connections, and returns the steps that are shown.
-fn notable_steps(client: &Client, legacy: &Value) -> Result<Vec<CheckStep>> {
+fn notable_steps(client: &Client, legacy: &Value, table: Option<TableName>) -> Result<Vec<CheckStep>> {
     // An Iceberg catalog would be checked as a target. Its tables have just been listed.
     let is_listed = is_iceberg(legacy) && legacy["tablesAt"].is_null();
-    let mut steps =
-        if is_listed { Vec::new() } else { connections::check(client, "legacy", &CheckOptions::default())? };
+    let options = CheckOptions { table, ..CheckOptions::default() };
+    let mut steps = if is_listed { Vec::new() } else { connections::check(client, "legacy", &options)? };
     // The check of any other source goes on to the lake, unless it fails first.
     if is_iceberg(legacy) || connections::has_failed(&steps) {
         let mut of_lake = connections::check(client, "lake", &CheckOptions::default())?;
