@@ -68,7 +68,9 @@ fn the_dry_run_prints_the_statement_for_a_view_of_athena() {
     node.cli.apply(&text.replace("connection: lake", "connection: lake, name: '{database}_iceberg.{table}'"));
     node.cli.expect(&name, "committed", "");
 
-    let answer = node.cli.run(&["cutover", &name, "--dry-run"]);
+    let short = node.cli.run(&["cutover", &name, "--dry-run"]);
+    assert!(short.stdout.contains("--verbose prints the statements that recreate 1 view"), "{short:?}");
+    let answer = node.cli.run(&["cutover", &name, "--dry-run", "--verbose"]);
     let statement = format!("VIEW \"{database}\".\"rated\" AS\nSELECT\n  CAST(\"id\" AS smallint) AS \"id\"\nFROM (\n");
     assert!(answer.stdout.contains(&statement), "{answer:?}");
 }
