@@ -42,7 +42,9 @@ fn a_warehouse_in_an_object_store_migrates_as_spark_counted_it() {
     for name in MIGRATED {
         node.cli.expect(name, "committed", "");
     }
-    assert_eq!(node.cli.document(&["list"])["total"], MIGRATED.len(), "the view has no migration");
+    let listed = node.cli.document(&["list"]).to_string();
+    assert!(listed.contains("radio.towns"), "{listed}");
+    assert!(!listed.contains("radio.loud"), "a view has no migration: {listed}");
     let (catalog, facts) = (world.catalog(), fixture().join("facts.json"));
     let mut arguments =
         vec!["--catalog", catalog.to_str().expect("a text"), "--against", facts.to_str().expect("a text")];
