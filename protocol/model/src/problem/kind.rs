@@ -74,6 +74,10 @@ pub enum ProblemKind {
     StaleBase { newest: u32 },
     /// A load would write clear values into a column that its table masks.
     UnmaskedLoad,
+    /// A store, catalog or metastore does not accept the connection's credentials, or needs some. The table is paused at once.
+    CredentialsRefused,
+    /// A service asks for fewer requests. The table waits, and uses no attempt.
+    Throttled,
 }
 
 impl ProblemKind {
@@ -108,6 +112,8 @@ impl ProblemKind {
             | Self::NullKeys
             | Self::StaleBase { .. }
             | Self::UnmaskedLoad
+            | Self::CredentialsRefused
+            | Self::Throttled
             | Self::Losses { .. } => None,
         }
     }
