@@ -89,7 +89,7 @@ pub(crate) fn load_reported(
         Err(_) => None,
     };
     if head.is_none() {
-        files.forget_metadata(&metadata_location);
+        files.forget_download(&metadata_location);
         tracing::info!(metadata_location, "a table's metadata cannot be read");
     }
     let uuid = head.as_ref().and_then(|head| head.table_uuid).unwrap_or(Uuid::nil());

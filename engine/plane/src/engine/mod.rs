@@ -234,7 +234,7 @@ impl Engine {
 
     /// The files for a call that does not vouch for the metadata that it reads. Read-backs, surveys and retirement ask the store.
     fn files_with_cache(&self) -> Files {
-        self.files.with_metadata_from(MetadataSource::Cache)
+        self.files.sharing_job_downloads().with_metadata_from(MetadataSource::Cache)
     }
 
     /// What catalogs give out for the folders that a plan writes to.
@@ -485,7 +485,7 @@ impl TargetStore for Engine {
             self.files_with_cache()
         } else {
             self.check_placed_files(&request.plan.target, &request.files).await?;
-            self.files.clone()
+            self.files.sharing_job_downloads()
         };
         // A catalog that places its tables writes and numbers their metadata files itself.
         request.is_draft &= !is_placed(&request.plan.target.location);
@@ -504,7 +504,7 @@ impl TargetStore for Engine {
             self.check_placed_files(&request.plan.target, &request.files).await?;
         }
         self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
-        let from = self.files.clone();
+        let from = self.files.sharing_job_downloads();
         blocking("reading a staged table", move |_| read::read_staged(&from, &request)).await
     }
 
@@ -530,12 +530,12 @@ impl TargetStore for Engine {
 
     async fn read_files(&self, mut request: ReadFilesRequest) -> Result<FileReadings, Failure> {
         self.locate_table(&mut request.target, FolderKind::Metadata).await?;
-        let files = self.files.clone();
+        let files = self.files.sharing_job_downloads();
         blocking("reading data files", move |cancel| round::read_files(&files, &request, cancel)).await
     }
 
     async fn find_rows(&self, request: FindRowsRequest) -> Result<FoundRows, Failure> {
-        let files = self.files.clone();
+        let files = self.files.sharing_job_downloads();
         blocking("searching data files", move |cancel| round::find_rows(&files, &request, cancel)).await
     }
 

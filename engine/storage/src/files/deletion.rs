@@ -84,6 +84,7 @@ impl Files {
             );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, why));
         }
+        self.forget_download(location);
         let deleted = match proof {
             Unpublished::StagingTable | Unpublished::ProbeTable => self.remove_tree(location),
             _ if is_hdfs(location) => self.hdfs.remove(location),

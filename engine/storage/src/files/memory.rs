@@ -1,14 +1,23 @@
 //! Files that one job keeps in memory, because it will read them again.
+//!
+//! The job's downloads are shared by all of its calls that read a lake. Only a download adds to them, so a file that Skein wrote is
+//! read back from the store. Sources never use them, because a job reads its source again to notice changes.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 
 use bytes::Bytes;
+use skein_model::data_plane::activity::ActivityGauge;
 
 use super::reading::TAIL_BYTES;
-use super::{Files, Opened};
+use super::{Files, Opened, Stat};
 use crate::scheduler::{Budget, Reservation};
 use crate::threads::lock;
+
+/// The limit on the downloads that one job keeps.
+const JOB_BYTES: u64 = 16 << 20;
+/// The limit on the downloads that all jobs of this process keep.
+static ALL_JOBS: LazyLock<Arc<Budget>> = LazyLock::new(|| Budget::new(64 << 20));
 
 /// Which files are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,15 +28,58 @@ enum Keeps {
     SmallDownloads,
 }
 
-/// The first files that fit into a budget. They stay until the job ends.
+/// The first files that fit into all of the budgets. They stay until the job ends.
 #[derive(Debug)]
 pub(super) struct KeptFiles {
     keeps: Keeps,
-    budget: Arc<Budget>,
-    files: Mutex<BTreeMap<String, (Opened, Reservation)>>,
+    budgets: Vec<Arc<Budget>>,
+    files: Mutex<BTreeMap<String, (Opened, Vec<Reservation>)>>,
+}
+
+impl KeptFiles {
+    /// The downloads of the current job, if there is one.
+    pub(super) fn of_job() -> Option<Arc<Self>> {
+        ActivityGauge::current_downloads(|| Self {
+            keeps: Keeps::SmallDownloads,
+            budgets: vec![Budget::new(JOB_BYTES), Arc::clone(&ALL_JOBS)],
+            files: Mutex::default(),
+        })
+    }
+
+    pub(super) fn get(&self, location: &str) -> Option<Opened> {
+        lock(&self.files).get(location).map(|(file, _)| file.clone())
+    }
+
+    pub(super) fn insert(&self, location: &str, file: Opened) {
+        /// The memory of an entry besides its bytes.
+        const ENTRY_BYTES: u64 = 4 << 10;
+        let reservations = self.budgets.iter().map(|budget| budget.try_reserve(file.length() + ENTRY_BYTES));
+        if let Some(reservations) = reservations.collect::<Option<Vec<_>>>() {
+            lock(&self.files).insert(location.to_owned(), (file, reservations));
+        }
+    }
+
+    pub(super) fn remove(&self, location: &str) {
+        lock(&self.files).remove(location);
+    }
+
+    /// Drops a file that the store no longer has in the version that was downloaded.
+    pub(super) fn remove_if_outdated(&self, location: &str, found: Option<&Stat>) {
+        let Some(file) = self.get(location) else { return };
+        if found.is_none() || file.stat().is_some_and(|kept| Some(kept) != found) {
+            self.remove(location);
+        }
+    }
 }
 
 impl Files {
+    /// The same files for reading a lake: a file that came whole in one request is not downloaded again in the current job.
+    /// [`Files::stat_object`] and listings still ask the store.
+    #[must_use]
+    pub fn sharing_job_downloads(&self) -> Self {
+        Self { kept: KeptFiles::of_job(), ..self.clone() }
+    }
+
     /// The same files, except that those of [`Files::create_new`] exist only in memory, as long as the result does.
     #[must_use]
     pub fn writing_to_memory(&self) -> Self {
@@ -47,10 +99,8 @@ impl Files {
     }
 
     fn keeping(&self, keeps: Keeps, most_bytes: u64) -> Self {
-        Self {
-            kept: Some(Arc::new(KeptFiles { keeps, budget: Budget::new(most_bytes), files: Mutex::default() })),
-            ..self.clone()
-        }
+        let kept = KeptFiles { keeps, budgets: vec![Budget::new(most_bytes)], files: Mutex::default() };
+        Self { kept: Some(Arc::new(kept)), ..self.clone() }
     }
 
     pub(super) fn writes_to_memory(&self) -> bool {
@@ -58,8 +108,7 @@ impl Files {
     }
 
     pub(super) fn kept(&self, location: &str) -> Option<Opened> {
-        let files = lock(&self.kept.as_ref()?.files);
-        files.get(location).map(|(file, _)| file.clone())
+        self.kept.as_ref()?.get(location)
     }
 
     pub(super) fn keep_upload(&self, location: &str, bytes: &[u8]) {
@@ -69,18 +118,15 @@ impl Files {
     }
 
     pub(super) fn keep_download(&self, location: &str, file: &Opened) {
-        if self.keeps(Keeps::SmallDownloads) && file.is_in_memory() {
+        // A throttle refers to its job, which would then never be freed.
+        if self.keeps(Keeps::SmallDownloads) && file.is_in_memory() && self.throttle.is_none() {
             self.keep(location, file.clone());
         }
     }
 
     pub(super) fn keep(&self, location: &str, file: Opened) {
-        /// The memory of an entry besides its bytes.
-        const ENTRY_BYTES: u64 = 4 << 10;
-        if let Some(kept) = &self.kept
-            && let Some(reservation) = kept.budget.try_reserve(file.length() + ENTRY_BYTES)
-        {
-            lock(&kept.files).insert(location.to_owned(), (file, reservation));
+        if let Some(kept) = &self.kept {
+            kept.insert(location, file);
         }
     }
 

@@ -355,10 +355,15 @@ impl Files {
     /// # Errors
     /// As [`Files::open`].
     pub fn stat_object(&self, location: &str) -> io::Result<Stat> {
-        if is_hdfs(location) {
-            return self.hdfs.stat(location);
+        let found = if is_hdfs(location) {
+            self.hdfs.stat(location)
+        } else {
+            self.objects.head(&self.objects.object(location)?).map(|found| Stat::of(&found))
+        };
+        if let Some(downloads) = memory::KeptFiles::of_job() {
+            downloads.remove_if_outdated(location, found.as_ref().ok());
         }
-        self.objects.head(&self.objects.object(location)?).map(|found| Stat::of(&found))
+        found
     }
 
     /// Gives `location` to a new file with exactly these bytes; durable when it returns. A file with the same bytes that
@@ -379,7 +384,7 @@ impl Files {
         let (remote, own): (Vec<(&str, &[u8])>, Vec<_>) =
             set.iter().copied().partition(|(location, _)| is_object(location));
         let upload = |(location, bytes): &(&str, &[u8])| {
-            self.forget_metadata(location);
+            self.forget_download(location);
             if is_hdfs(location) {
                 let mut writer = self.hdfs.create(location)?;
                 return writer.append(bytes).and_then(|()| writer.finish());

@@ -1,19 +1,20 @@
 //! Shows what a job is doing at this moment, so that its node can sample where the time goes.
 //!
-//! Like a tracing span, a job's gauge is current while the job is polled, and any layer below can mark it. Nothing that moves or
-//! proves rows may depend on a gauge.
+//! Like a tracing span, a job's gauge is current while the job is polled, and any layer below can mark it. The gauge also carries
+//! the job's downloads, to save requests. No result may depend on whether there is a gauge.
 
+use std::any::Any;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
 use super::traffic::TrafficMeter;
 
 thread_local! {
-    static CURRENT: RefCell<ActivityGauge> = const { RefCell::new(ActivityGauge { marks: None, meter: None }) };
+    static CURRENT: RefCell<ActivityGauge> = const { RefCell::new(ActivityGauge { marks: None, meter: None, downloads: None }) };
 }
 
 /// The resource that a job uses or waits for.
@@ -56,6 +57,8 @@ type Marks = BTreeMap<u64, Mark>;
 pub struct ActivityGauge {
     marks: Option<Arc<Mutex<Marks>>>,
     meter: Option<Arc<TrafficMeter>>,
+    /// Its type belongs to the storage layer.
+    downloads: Option<Arc<OnceLock<Arc<dyn Any + Send + Sync>>>>,
 }
 
 /// Holds until it is dropped.
@@ -79,7 +82,13 @@ impl ActivityGauge {
     /// The gauge of a new job whose requests to stores count on `meter`.
     #[must_use]
     pub fn metered(meter: Option<Arc<TrafficMeter>>) -> Self {
-        Self { marks: Some(Arc::default()), meter }
+        Self { marks: Some(Arc::default()), meter, downloads: Some(Arc::default()) }
+    }
+
+    /// The downloads that the current job keeps until it ends. The first call creates them. Returns `None` outside a job.
+    pub fn current_downloads<T: Any + Send + Sync>(create: impl FnOnce() -> T) -> Option<Arc<T>> {
+        let downloads = CURRENT.with_borrow(|gauge| gauge.downloads.clone())?;
+        Arc::clone(downloads.get_or_init(|| Arc::new(create()))).downcast().ok()
     }
 
     /// The meter of the job that this thread works for, if its requests are counted.

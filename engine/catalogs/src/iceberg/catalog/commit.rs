@@ -44,7 +44,7 @@ impl TableCommit<'_> {
         write_metadata_files(self.files, &[(location.clone(), bytes.clone())])?;
         // This also fills the cache for the load that follows the commit.
         if read(self.files, &location)? != bytes {
-            self.files.forget_metadata(&location);
+            self.files.forget_download(&location);
             return Err(unreadable(&location, &"the store has other bytes than were written"));
         }
         Ok(location)

@@ -210,7 +210,7 @@ fn metadata(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
     const DOING: &str = "reading a table's metadata";
     let files = files.with_metadata_from(MetadataSource::Cache);
     let bytes = files.read_metadata(&table_place(location)?).or_failure(DOING, location)?;
-    super::metadata::file::parse(&bytes).inspect_err(|_| files.forget_metadata(location)).or_internal(DOING)
+    super::metadata::file::parse(&bytes).inspect_err(|_| files.forget_download(location)).or_internal(DOING)
 }
 
 /// The commit of a catalog whose `replace` is one conditional update.

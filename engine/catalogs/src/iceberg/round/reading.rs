@@ -109,6 +109,7 @@ impl DataFileReader<'_> {
         let mut rows = self.sum(&location, opened)?;
         if rows.is_err() {
             // Codecs report bad bytes as I/O errors. The file is to blame if the store delivers all of it, and it fails again.
+            self.files.forget_download(&location);
             let again = self.files.open(&location).map_err(failed)?;
             again.hash().map_err(failed)?;
             rows = self.sum(&location, &again)?;

@@ -27,7 +27,7 @@ pub(super) fn read_decoded<T>(
     location: &str,
     decode: impl FnOnce(&[u8]) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
-    decode(&read(files, location)?).inspect_err(|_| files.forget_metadata(location))
+    decode(&read(files, location)?).inspect_err(|_| files.forget_download(location))
 }
 
 /// The same files for a caller that will read these manifests in this order.

@@ -1,17 +1,20 @@
 //! Keeps the immutable metadata files of Iceberg tables that were last read from stores.
 //!
 //! Only a download fills the cache, so a file that Skein wrote is always read back from the store. Only callers that ask for the
-//! cache are served from it, and every other read replaces or removes the entry.
+//! cache are served from it, and every other read replaces or removes the entry. Every caller is served from the downloads of its
+//! own job.
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, MutexGuard};
+use std::sync::MutexGuard;
 
+use bytes::Bytes;
 use skein_model::connection::{is_metadata_file, is_object};
 use uuid::Uuid;
 use uuid::fmt::Hyphenated;
 
-use crate::files::{Files, WantedFile};
+use crate::files::memory::KeptFiles;
+use crate::files::{Files, Opened, WantedFile};
 use crate::threads::lock;
 
 const CAPACITY_BYTES: usize = 32 << 20;
@@ -21,7 +24,7 @@ const ENTRY_BYTES: usize = 1 << 10;
 /// Where a caller gets a metadata file that this process has read before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MetadataSource {
-    /// The caller must notice a file that has since been deleted or damaged.
+    /// The caller must notice a file that was deleted or damaged before its job began.
     Store,
     /// The caller needs only the file's content.
     Cache,
@@ -37,21 +40,21 @@ pub(in crate::files) struct MetadataCache {
 }
 
 struct CachedFile {
-    content: Arc<[u8]>,
+    content: Bytes,
     last_use: u64,
 }
 
 impl MetadataCache {
-    fn get(&mut self, location: &str) -> Option<Arc<[u8]>> {
+    fn get(&mut self, location: &str) -> Option<Bytes> {
         let file = self.files.get_mut(location)?;
         self.by_use.remove(&file.last_use);
         self.uses += 1;
         file.last_use = self.uses;
         self.by_use.insert(self.uses, location.to_owned());
-        Some(Arc::clone(&file.content))
+        Some(file.content.clone())
     }
 
-    fn insert(&mut self, location: &str, content: &[u8]) {
+    fn insert(&mut self, location: &str, content: Bytes) {
         self.remove(location);
         if content.len() > CAPACITY_BYTES / 2 {
             return;
@@ -59,7 +62,7 @@ impl MetadataCache {
         self.uses += 1;
         self.bytes += content.len() + ENTRY_BYTES;
         self.by_use.insert(self.uses, location.to_owned());
-        self.files.insert(location.to_owned(), CachedFile { content: content.into(), last_use: self.uses });
+        self.files.insert(location.to_owned(), CachedFile { content, last_use: self.uses });
         while self.bytes > CAPACITY_BYTES
             && let Some((_, oldest)) = self.by_use.pop_first()
         {
@@ -111,7 +114,7 @@ impl Files {
         if let Some(content) = self.cached(location) {
             return Ok(content.to_vec());
         }
-        self.forget_metadata(location);
+        self.forget_download(location);
         let content: Vec<u8> = if self.has_stated_files() && is_object(location) {
             let file = self.open(location)?;
             file.range(0..file.length())?.into()
@@ -119,17 +122,29 @@ impl Files {
             self.read(location)?
         };
         if is_cacheable(location) {
-            self.metadata_cache().insert(location, &content);
+            let shared = Bytes::copy_from_slice(&content);
+            self.metadata_cache().insert(location, shared.clone());
+            if let Some(downloads) = KeptFiles::of_job() {
+                downloads.insert(location, Opened::loaded(shared));
+            }
         }
         Ok(content)
     }
 
-    /// Drops the cached copy of a file. One that cannot be parsed may be restored, or may have been damaged on its way.
-    pub fn forget_metadata(&self, location: &str) {
+    /// Drops the copies of a file in the cache and in the job's downloads. One that cannot be parsed may be restored, or may have been damaged on its way.
+    pub fn forget_download(&self, location: &str) {
         self.metadata_cache().remove(location);
+        if let Some(downloads) = KeptFiles::of_job() {
+            downloads.remove(location);
+        }
     }
 
-    fn cached(&self, location: &str) -> Option<Arc<[u8]>> {
+    fn cached(&self, location: &str) -> Option<Bytes> {
+        if is_cacheable(location)
+            && let Some(file) = KeptFiles::of_job().and_then(|downloads| downloads.get(location))
+        {
+            return file.range(0..file.length()).ok();
+        }
         match self.metadata_source {
             MetadataSource::Store => None,
             MetadataSource::Cache => self.metadata_cache().get(location),
@@ -159,11 +174,11 @@ mod tests {
     #[test]
     fn the_least_recently_used_file_makes_room() {
         let mut cache = MetadataCache::default();
-        let third = vec![0; CAPACITY_BYTES / 3];
-        cache.insert("a", &third);
-        cache.insert("b", &third);
+        let third = Bytes::from(vec![0; CAPACITY_BYTES / 3]);
+        cache.insert("a", third.clone());
+        cache.insert("b", third.clone());
         assert!(cache.get("a").is_some());
-        cache.insert("c", &third);
+        cache.insert("c", third.clone());
         assert_eq!(cache.files.keys().collect::<Vec<_>>(), ["a", "c"]);
         assert_eq!(cache.bytes, 2 * (third.len() + ENTRY_BYTES));
     }
