@@ -4,6 +4,7 @@
 //! Not here: decisions, the actors that use it.
 
 mod batches;
+mod budget;
 mod definitions;
 pub(crate) mod drifts;
 pub(crate) mod idle;
@@ -19,7 +20,6 @@ pub mod recording;
 pub mod supervisor;
 mod surroundings;
 mod table_access;
-mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -52,11 +52,11 @@ use tokio::time::{sleep, timeout};
 use crate::checks::Broken;
 use crate::journal::Journal;
 use crate::metrics::Metrics;
+use budget::{Budget, Waiting};
 use membership::Fleet;
 use parking_lot::Mutex;
 use skein_node_config::Config;
 use supervisor::SupervisorHandle;
-use waiting::Waiting;
 
 /// An effect waits so long for a session before it is refused: an election and a new session fit in.
 const SESSION_WAIT: Duration = Duration::from_secs(15);
@@ -100,6 +100,8 @@ pub struct Core {
     pub(crate) outlines: Mutex<skein_decisions::index::OutlineCache>,
     pub(crate) readiness: Mutex<readiness_cache::ReadinessCache>,
     pub(crate) inventory: inventory_cache::InventoryCache,
+    /// Limits the work that mostly waits for a connection.
+    pub budget: Budget,
     /// Work that takes no slot at the moment.
     pub waiting: Waiting,
     /// Measures how the slots spend their time.
@@ -191,6 +193,7 @@ impl Core {
             node: ledger.boot().node,
             started: env.clock.monotonic(),
             model: config.agent.model.clone().map(skein_agent::Model::new),
+            budget: Budget::new(config.slots),
             env,
             config,
             ledger,
@@ -386,6 +389,7 @@ impl Core {
         F: Future<Output = Result<T, Failure>> + 'a,
     {
         self.ledger.require_upgrade().await.map_err(|error| Failure::transient(error.problem()))?;
+        let _permit = budget::permit().await;
         // Looked at here, and not only by whoever hands out work: a process that was stopped for a while finds out first.
         if !self.may_act() && !self.may_act_soon().await {
             return Err(Failure::transient(self.no_session()));
