@@ -15,7 +15,9 @@ use crate::files::{Files, Stat, table_bucket};
 
 /// Keys in one answer of a store.
 const PAGE_KEYS: usize = 1_000;
-/// A page has the price of about twelve requests for single files, so there is at most one page for so many files.
+/// Fewer files are requested one by one.
+const FEWEST_LISTED_FILES: usize = 3;
+/// A page has the price of about twelve requests for single files, so a listing gets a further page only for so many files.
 const FILES_PER_PAGE: usize = 16;
 /// A listing that cannot begin at a key is serial, and ends after so many entries for each file.
 const UNRANGED_ENTRIES_PER_FILE: usize = 10;
@@ -82,7 +84,7 @@ fn by_root(locations: impl Iterator<Item = String>) -> BTreeMap<String, Vec<Soug
             roots.entry(format!("{bucket}/{table}")).or_default().push((location, position));
         }
     }
-    roots.retain(|_, files| files.len() >= FILES_PER_PAGE);
+    roots.retain(|_, files| files.len() >= FEWEST_LISTED_FILES);
     roots.values_mut().for_each(|files| files.sort_unstable());
     roots
 }
@@ -95,12 +97,12 @@ fn common_folder<'a>(first: &'a str, last: &str) -> &'a str {
 /// Lists from the first of the sorted `paths` to the last, unless that costs more than a request for each.
 async fn list_range(folder: &impl KeyLister, paths: &[&str]) -> object_store::Result<Vec<(String, Stat)>> {
     let mut found = Vec::new();
-    if paths.len() < FILES_PER_PAGE {
+    if paths.len() < FEWEST_LISTED_FILES {
         return Ok(found);
     }
     let mut before_first = paths[0].to_owned();
     before_first.pop();
-    let mut objects = folder.objects("", Some(&before_first))?.take(paths.len() / FILES_PER_PAGE * PAGE_KEYS);
+    let mut objects = folder.objects("", Some(&before_first))?.take((paths.len() / FILES_PER_PAGE).max(1) * PAGE_KEYS);
     while let Some((path, stat)) = objects.try_next().await? {
         let is_at_end = path.as_str() >= paths[paths.len() - 1];
         if paths.binary_search(&path.as_str()).is_ok() {
@@ -129,10 +131,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_many_files_of_one_table_in_a_store_are_listed() {
+    fn only_several_files_of_one_table_in_a_store_are_listed() {
         let folders = [
-            ("s3://lake/t/data/m", 16),
-            ("s3://lake/few/data/m", 15),
+            ("s3://lake/t/data/m", 3),
+            ("s3://lake/few/data/m", 2),
             ("/disk/t/data", 99),
             ("s3://a--table-s3/data", 99),
         ];
