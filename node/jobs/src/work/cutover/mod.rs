@@ -3,7 +3,7 @@
 use skein_decisions::commit::HandoverMark;
 use skein_decisions::cutover::revert;
 use skein_decisions::index::TableIndex;
-use skein_ledger::cutover::{Cutover, CutoverStep};
+use skein_ledger::cutover::CutoverStep;
 use skein_ledger::tasks::TaskEnd;
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Class, Failure};
@@ -20,13 +20,18 @@ use super::error::WorkError;
 use super::{Worker, defect};
 
 impl Worker {
-    /// The table's last cut-over.
-    pub(in crate::work) fn cutover(&self, migration: &Migration) -> Option<Cutover> {
-        self.core.ledger.read(|state| state.cutover_of(migration).cloned())
+    /// The step of the table's last cut-over. Jobs do not copy the cut-over, which lists all its tables.
+    pub(in crate::work) fn cutover_step(&self, migration: &Migration) -> Option<CutoverStep> {
+        self.core.ledger.read(|state| Some(state.cutover_of(migration)?.step))
+    }
+
+    /// Whether the table's last cut-over swaps the names.
+    pub(in crate::work) fn swaps_names(&self, migration: &Migration) -> bool {
+        self.core.ledger.read(|state| state.cutover_of(migration).is_some_and(|cutover| cutover.settings.rename))
     }
 
     pub(in crate::work) fn is_cutting_over(&self, migration: &Migration) -> bool {
-        self.cutover(migration).is_some_and(|cutover| !cutover.step.is_end())
+        self.cutover_step(migration).is_some_and(|step| !step.is_end())
     }
 
     pub(in crate::work) async fn change_entry(
@@ -61,9 +66,7 @@ impl Worker {
         published: &Published,
         index: &TableIndex,
     ) -> Result<Option<Entry>, Failure> {
-        let is_due = self
-            .cutover(migration)
-            .is_some_and(|cutover| cutover.settings.rename && cutover.step == CutoverStep::Verify);
+        let is_due = self.swaps_names(migration) && self.cutover_step(migration) == Some(CutoverStep::Verify);
         if !is_due || index.rules.obstacle_to_rename().is_some() {
             return Ok(None);
         }
@@ -82,9 +85,9 @@ impl Worker {
         migration: &Migration,
         published: &Published,
     ) -> Result<Entry, WorkError> {
-        let (core, renames) = (&self.core, self.cutover(migration).is_some_and(|cutover| cutover.settings.rename));
+        let renames = self.swaps_names(migration);
         // The names are swapped after the tag, so a table that has left its own name is tagged.
-        if !(renames && published.head(core).await?.is_none()) {
+        if !(renames && published.head(&self.core).await?.is_none()) {
             let snapshot = migration.verified().and_then(|verified| verified.version.snapshot);
             self.mark_table(published, HandoverMark::HandedOver(snapshot), None).await?;
         }
@@ -117,7 +120,8 @@ impl Worker {
         migration: &Migration,
         published: &Published,
     ) -> Result<Entry, WorkError> {
-        let cutover = self.cutover(migration).ok_or_else(|| defect("it is handed over without a cut-over"))?;
+        let cutover = self.core.ledger.read(|state| state.cutover_of(migration).cloned());
+        let cutover = cutover.ok_or_else(|| defect("it is handed over without a cut-over"))?;
         let CheckedRevert { loss, head, source } = check(&self.core, migration, published).await?;
         // A disk snapshot of the lake would hide the writers' commits.
         if let Some(head) = head.as_ref().filter(|_| migration.handover().is_some())

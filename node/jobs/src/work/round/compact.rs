@@ -17,7 +17,7 @@ impl Worker {
     /// `None` if the table must not be compacted now.
     pub(in crate::work) fn occasion(&self, migration: &Migration) -> Option<Occasion> {
         if self.core.config.packs_files {
-            Occasion::at(self.cutover(migration).map(|cutover| cutover.step))
+            Occasion::at(self.cutover_step(migration))
         } else {
             None
         }

@@ -27,25 +27,19 @@ impl Worker {
         Ok(Some(self.core.document("the last verification", verified.document).await?))
     }
 
-    /// The policy's checks over a table whose files are proved unchanged. A large table is not read again while its writers wait.
+    /// The policy's checks over a table whose files are proved unchanged. A check cannot depend on the time, so its
+    /// verdict on the same version of the table still holds.
     async fn final_checks(&self, migration: &Migration, planner: &RoundPlanner) -> Result<Vec<RuleCheck>, WorkError> {
         let plan = Arc::new(planner.index.rules.to_plan());
         if plan.checks.sql.is_empty() {
             return Ok(Vec::new());
         }
-        let table = TableView { metadata_location: planner.base.metadata_location.clone(), updates: Vec::new() };
-        let mut parts = planner.index.as_one_part();
-        if let Some(mut tasks) = self.check_tasks() {
-            tasks.aggregate(&plan.checks.sql, &table, &parts);
-            if tasks.is_large {
-                if let Some(verdicts) = self.verdicts_of_cutover(migration, planner).await? {
-                    return Ok(verdicts);
-                }
-                let keys;
-                (keys, parts) = planner.index.check_parts();
-                self.recall_aggregates(&keys, &mut parts);
-            }
+        if let Some(verdicts) = self.verdicts_of_cutover(migration, planner).await? {
+            return Ok(verdicts);
         }
+        let table = TableView { metadata_location: planner.base.metadata_location.clone(), updates: Vec::new() };
+        let (keys, mut parts) = planner.index.check_parts();
+        self.recall_aggregates(&keys, &mut parts);
         Ok(self.check(&plan, table, parts, &Arc::default()).await?.checks)
     }
 
@@ -108,7 +102,7 @@ impl Worker {
         findings.writers(listing, staging, &planner.policy.spec.follow.unwrap_or_default(), self.core.now());
         findings.checked(self.final_checks(migration, planner).await?, None);
         Box::pin(self.compare_with_second_node(published, planner, listing, findings)).await?;
-        let renames = self.cutover(migration).is_some_and(|cutover| cutover.settings.rename);
+        let renames = self.swaps_names(migration);
         if renames && let Some(why) = planner.index.rules.obstacle_to_rename() {
             findings.add(Comparison::Unknown, format!("cutover.rename: {why}"));
         } else if renames {

@@ -326,7 +326,7 @@ fn what(step: CutoverStep, settings: &CutoverSettings) -> String {
         }
         CutoverStep::LastRound => "The last changes are copied.".to_owned(),
         CutoverStep::Quiet => format!("No source may change for {}.", time(settings.quiet_millis)),
-        CutoverStep::Proof => "Sources and data files are listed again, and the policy's checks are run.".to_owned(),
+        CutoverStep::Proof => "Sources and data files are listed again, and the policy's checks must hold.".to_owned(),
         CutoverStep::HandOver => {
             let names = if settings.rename { ", and takes its source's name" } else { "" };
             format!("Each table gets a tag{names}. Its probation lasts {}.", time(settings.probation_millis))
