@@ -12,7 +12,11 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::{self, partitions};
 
+use crate::round::next_slot;
 use blocker::{Blocker, BlockerKind};
+
+/// The shortest time between two polls of a quiet time, and before its first one.
+const QUIET_POLL_MILLIS: u64 = 30_000;
 
 /// What the leader does about a cut-over.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,10 +31,20 @@ pub enum Next {
     Sync(Vec<MigrationId>),
 }
 
-/// The time between two listings of a source that should be quiet.
+/// The time between two syncs of a table that the last round leaves behind.
 #[must_use]
 pub fn sync_millis(cutover: &Cutover) -> u64 {
     (cutover.settings.quiet_millis / 10).max(1_000)
+}
+
+/// When a table's owner polls it next, if the table is in a quiet time. A quiet time has at most ten polls, and a short one has none.
+///
+/// These polls only begin the quiet time again early. The final proof lists every source itself, and finds what they have missed.
+#[must_use]
+pub fn quiet_poll_at(state: &State, table: &Migration, now: u64) -> Option<u64> {
+    let cutover = state.cutover_of(table).filter(|cutover| cutover.step == CutoverStep::Quiet)?;
+    let every = sync_millis(cutover).max(QUIET_POLL_MILLIS);
+    Some(next_slot(table.id, every, now.max(cutover.since() + QUIET_POLL_MILLIS)))
 }
 
 /// Decides what follows at `now`.
@@ -77,12 +91,7 @@ pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
                 tables.max_by_key(changed_at).map(|table| format!("{} was written", table.dataset)).unwrap_or_default(),
             )
         }
-        S::Quiet if !cutover.is_idle(state) => Next::Wait,
-        // The final proof lists the sources itself.
-        S::Quiet if now + sync_millis(cutover) < cutover.since() + settings.quiet_millis => {
-            Next::Sync(cutover.tables.clone())
-        }
-        S::Quiet => go(now >= cutover.since() + settings.quiet_millis, S::Proof),
+        S::Quiet => go(now >= cutover.since() + settings.quiet_millis && cutover.is_idle(state), S::Proof),
         S::Proof if cutover.is_proved(state) => Next::Go(S::HandOver, None),
         S::Proof => {
             let mut results = tables.filter_map(|table| Some((&table.dataset, table.verified()?)));

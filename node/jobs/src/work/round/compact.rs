@@ -16,11 +16,7 @@ use crate::work::error::WorkError;
 impl Worker {
     /// `None` if the table must not be compacted now.
     pub(in crate::work) fn occasion(&self, migration: &Migration) -> Option<Occasion> {
-        if self.core.config.packs_files {
-            Occasion::at(self.cutover_step(migration))
-        } else {
-            None
-        }
+        if self.core.config.packs_files { Occasion::at(self.cutover_step(migration)) } else { None }
     }
 
     /// The entry with the plan of a compaction, if one is due.

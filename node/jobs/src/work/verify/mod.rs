@@ -11,6 +11,7 @@ mod source;
 
 use std::sync::Arc;
 
+use skein_decisions::cutover::blocker::is_missing_table;
 use skein_decisions::index::TableIndex;
 use skein_decisions::index::small_files::Occasion;
 use skein_decisions::losses;
@@ -99,6 +100,10 @@ impl Worker {
             return self.verified(migration, findings, depth).await;
         }
         match list_all(core, &planner.policy.metadata.owner, &sources, PartitionScope::All, None).await {
+            // The cut-over goes back to its last round, which decides about a source that is gone.
+            Err(failure) if depth == Depth::Final && is_missing_table(&failure.problem) => {
+                findings.add(Comparison::Behind, failure.problem.brief());
+            }
             Err(failure) => findings.add(Comparison::Unknown, unreadable_source(self, migration, failure).await?),
             Ok(listing) if depth == Depth::Full => {
                 match self.plan_verification(migration, &planner, &sources, listing, &others.target).await? {

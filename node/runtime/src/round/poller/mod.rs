@@ -1,4 +1,4 @@
-//! Polls the followed tables that this node owns. A poll that finds nothing new records nothing.
+//! Polls this node's tables that are followed, or in the quiet time of a cut-over. A poll that finds nothing new records nothing.
 
 mod queue;
 pub(crate) mod spread;
@@ -69,6 +69,8 @@ struct Poll {
     committed_at: u64,
     /// Whether a round is open, so that only the lag's age is checked.
     is_busy: bool,
+    /// A table that is not followed is polled only in a quiet time. No later poll would clear an outage or a problem of it.
+    is_followed: bool,
 }
 
 impl Poll {
@@ -80,7 +82,7 @@ impl Poll {
         Some(Self {
             fence: migration.fence(),
             dataset: migration.dataset.clone(),
-            follow: policy.spec.follow?,
+            follow: policy.spec.follow.unwrap_or_default(),
             policy,
             published: Published::of(migration)?,
             state: KnownState {
@@ -91,6 +93,7 @@ impl Poll {
             lag: following.map(|following| following.lag.clone()).unwrap_or_default(),
             committed_at: migration.committed_at?,
             is_busy: !migration.can_open_round() || state.is_frozen(migration),
+            is_followed: state.follows(migration),
         })
     }
 
@@ -103,7 +106,9 @@ impl Poll {
         if !self.is_busy {
             memory.awaits_compaction = false;
             let observed = self.observe(core, &mut memory, (known.max(self.committed_at), began)).await;
-            core.note_poll(self.fence, observed.as_ref().err().and_then(FollowError::failure)).await;
+            if self.is_followed {
+                core.note_poll(self.fence, observed.as_ref().err().and_then(FollowError::failure)).await;
+            }
             match observed {
                 Ok(found) => {
                     memory.failures = 0;
@@ -261,6 +266,9 @@ impl Poll {
         let is_news =
             (lag.behind, code(&lag), lag.overdue_since) != (before.behind, code(before), before.overdue_since);
         let entry = match settled {
+            // The cut-over sees the lag, and syncs the table.
+            _ if !self.is_followed && lag.behind > 0 => Entry::LagChanged { fence, lag },
+            _ if !self.is_followed => return Ok(()),
             Some(settled) => Entry::RoundOpened { fence, settled: core.store(settled).await?.0, polled_at, lag },
             None if is_news || before.as_of == 0 && lag.as_of > 0 => Entry::LagChanged { fence, lag },
             None => return Ok(()),

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
+use skein_decisions::cutover::quiet_poll_at;
 use skein_decisions::round::next_slot;
+use skein_ledger::cutover::CutoverStep;
 use skein_ledger::fitness::Fitness;
 use skein_ledger::{ChangeCursor, Migration, Phase, State};
 use skein_model::ids::MigrationId;
@@ -13,7 +15,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Memory, Poll};
 use crate::core::Core;
-use crate::core::idle::until_followed;
+use crate::core::idle::until;
 use skein_decisions::schedule::timetable::Timetable;
 
 /// Polls at once for each slot. They mostly wait for metastores and stores.
@@ -29,7 +31,7 @@ const RECENT_MILLIS: u64 = 10_000;
 /// A poll is put off by this time while the node does not qualify for its table.
 const UNFIT_PAUSE_MILLIS: u64 = 1_000;
 
-/// The followed tables of this node.
+/// The tables of this node that are followed, or in the quiet time of a cut-over.
 #[derive(Default)]
 struct PollQueue {
     /// `None` while the table's poll runs.
@@ -71,7 +73,9 @@ impl PollQueue {
     /// Brings a table's place in the queue up to date with the ledger.
     fn schedule(&mut self, core: &Core, state: &State, migration: &Migration, now: u64) {
         let id = migration.id;
-        if migration.owner != core.node || migration.phase != Phase::Committed || !state.follows(migration) {
+        let is_followed = state.follows(migration);
+        let quiet_at = quiet_poll_at(state, migration, now);
+        if migration.owner != core.node || migration.phase != Phase::Committed || !is_followed && quiet_at.is_none() {
             // A running poll keeps its place, so that no second one starts if the table comes back.
             if self.take(id).is_some() {
                 self.memories.remove(&id);
@@ -97,7 +101,8 @@ impl PollQueue {
         }
         // The collection after a run takes a moment, and its entry schedules the table again.
         let awaits_collection = migration.round().is_none() && migration.collects();
-        self.timetable.set(id, (!awaits_collection).then_some(memory.next_at));
+        let next_at = is_followed.then_some(memory.next_at).into_iter().chain(quiet_at).min();
+        self.timetable.set(id, if awaits_collection { None } else { next_at });
     }
 
     fn take(&mut self, id: MigrationId) -> Option<Box<Memory>> {
@@ -126,13 +131,18 @@ async fn run(core: &Core, poll: Poll, memory: Box<Memory>) -> (MigrationId, Box<
     ended.unwrap_or_else(|| (id, Box::new(Memory { since: core.now(), ..Memory::default() })))
 }
 
+fn may_have_polls(state: &State) -> bool {
+    state.policies().values().any(|record| record.policy.follows)
+        || state.cutovers().values().any(|cutover| cutover.step == CutoverStep::Quiet)
+}
+
 /// Polls for as long as the node runs.
 pub(crate) async fn poll_all(core: Arc<Core>) {
     let (mut tables, mut running, mut changes) = (PollQueue::default(), FuturesUnordered::new(), core.ledger.watch());
     let most = (core.config.slots * POLLS_PER_SLOT).max(1);
     loop {
         if running.is_empty() && tables.memories.is_empty() {
-            until_followed(&core).await;
+            until(&core, may_have_polls).await;
         }
         changes.mark_unchanged();
         let room = if core.may_act() { most - running.len() } else { 0 };

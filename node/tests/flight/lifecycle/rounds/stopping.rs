@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_ledger::access::tables::{ConnectionRules, CutoverRights};
 use skein_ledger::cutover::CutoverStep;
-use skein_testing::scripted::Change;
+use skein_testing::scripted::{Call, Change};
 use tokio::time::{Instant, sleep};
 
 use crate::lifecycle::stale_hosts::followed_table;
@@ -24,10 +24,10 @@ const CHANGES: [(Change, &str); 2] =
 
 /// Two tables whose next poll is hours away.
 async fn rarely_polled() -> Site {
-    stopped_by("confirm").await
+    with_cutover("quiet: 10s").await
 }
 
-async fn stopped_by(stop: &str) -> Site {
+async fn with_cutover(rules: &str) -> Site {
     let mut ground = Ground::new(3);
     let cutover = Some(CutoverRights { command: vec!["/writers".to_owned()], ..CutoverRights::default() });
     ground.config.connection_rules.insert("legacy".into(), ConnectionRules { cutover, ..ConnectionRules::default() });
@@ -36,8 +36,7 @@ async fn stopped_by(stop: &str) -> Site {
         ground.world.expect(&table(name), &table(name), Default::default());
     }
     let site = ground.start(DAWN).await.unwrap();
-    site.apply(&policy(&format!("  follow: {{ every: 24h, maxLag: 48h }}\n  cutover: {{ quiet: 10s, stop: {stop} }}")))
-        .await;
+    site.apply(&policy(&format!("  follow: {{ every: 24h, maxLag: 48h }}\n  cutover: {{ {rules} }}"))).await;
     site.until_committed().await;
     sleep(MINUTE).await;
     site
@@ -107,7 +106,7 @@ fn a_change_since_the_verification_refuses_the_confirmation() {
 #[test]
 fn the_command_stops_no_writer_after_a_change_during_the_verification() {
     simulate(async {
-        let site = stopped_by("command").await;
+        let site = with_cutover("quiet: 10s, stop: command").await;
         site.post(REQUEST, all_tables(&site).to_string()).await;
         site.world.change(&table("b"), &Change::DropPartition);
         reach(&site, CutoverStep::Aborted).await;
@@ -131,18 +130,69 @@ fn a_source_that_is_back_can_be_confirmed() {
 }
 
 #[test]
-fn a_change_after_the_stop_aborts_at_once_and_names_the_table() {
-    for (change, cause) in CHANGES {
+fn a_change_after_the_stop_aborts_at_the_next_listing_and_names_the_table() {
+    // The next listing is the final proof's after a short quiet time, and a poll's in a long one.
+    for (rules, listed_within_millis) in [("quiet: 10s", 10_000), ("quiet: 15min", 120_000)] {
+        for (change, cause) in CHANGES {
+            simulate(async {
+                let site = with_cutover(rules).await;
+                verify(&site).await;
+                site.post(DECISION, CONFIRM).await;
+                site.world.change(&table("b"), &change);
+                reach(&site, CutoverStep::Aborted).await;
+                let cutover = site.get("/v1/cutovers/1").await;
+                assert_names(cutover["problem"]["why"].as_str().unwrap(), &["db.b", cause]);
+                assert!(cutover["waitedMillis"].as_u64().unwrap() < listed_within_millis + 5_000, "{cutover}");
+                assert_names(&site.get("/v1/inbox").await.to_string(), &["db.b"]);
+            });
+        }
+    }
+}
+
+/// Two tables whose quiet time has just begun.
+async fn in_quiet_time(spec: &str) -> Site {
+    let site = Site::with_tables(&["a", "b"], 1, 2).await;
+    site.apply(&policy(spec)).await;
+    site.until_committed().await;
+    verify(&site).await;
+    site.post(DECISION, CONFIRM).await;
+    reach(&site, CutoverStep::Quiet).await;
+    site
+}
+
+/// The default quiet time of 15 minutes, for tables that are followed and for tables that are not.
+const LONG_QUIET_TIMES: [&str; 2] = ["  follow: { every: 24h, maxLag: 48h }", ""];
+
+#[test]
+fn unchanged_tables_are_polled_in_the_quiet_time_and_get_no_round() {
+    for spec in LONG_QUIET_TIMES {
         simulate(async {
-            let site = rarely_polled().await;
-            verify(&site).await;
-            site.post(DECISION, CONFIRM).await;
-            site.world.change(&table("b"), &change);
-            reach(&site, CutoverStep::Aborted).await;
-            let cutover = site.get("/v1/cutovers/1").await;
-            assert_names(cutover["problem"]["why"].as_str().unwrap(), &["db.b", cause]);
-            assert!(cutover["waitedMillis"].as_u64().unwrap() < 5_000, "{cutover}");
-            assert_names(&site.get("/v1/inbox").await.to_string(), &["db.b"]);
+            let site = in_quiet_time(spec).await;
+            let runs = || ["a", "b"].map(|name| site.look(name, |table| table.run));
+            let runs_before = runs();
+            let listings_before = site.world.calls(Call::ListSource);
+            sleep(14 * MINUTE).await;
+            assert_eq!(runs(), runs_before);
+            let listings = site.world.calls(Call::ListSource) - listings_before;
+            assert!((16..=20).contains(&listings), "{listings} listings of two tables");
+            reach(&site, CutoverStep::Done).await;
+        });
+    }
+}
+
+#[test]
+fn a_write_in_the_middle_of_the_quiet_time_begins_it_again() {
+    let polled = LONG_QUIET_TIMES.map(|spec| (spec, 15 * MINUTE));
+    for (spec, quiet) in polled.into_iter().chain([("  cutover: { quiet: 20s }", MINUTE / 3)]) {
+        simulate(async {
+            let site = in_quiet_time(spec).await;
+            sleep(quiet / 2).await;
+            site.world.grow(&table("b"), &[100]);
+            let written = Instant::now();
+            reach(&site, CutoverStep::Done).await;
+            let waited = written.elapsed();
+            assert!((quiet..quiet + 2 * MINUTE).contains(&waited), "{spec}: {waited:?}");
+            site.assert_whole("b");
         });
     }
 }

@@ -259,6 +259,12 @@ pub(super) fn advanced(
     Ok(Answer::Applied)
 }
 
+/// Whether a table is behind, or has had rounds since its verification, whose files the last round may have to compact.
+fn has_changed(table: &Migration) -> bool {
+    let is_behind = table.following.as_ref().is_some_and(|following| following.lag.behind > 0);
+    is_behind || table.verified().is_none_or(|verified| verified.rounds != table.round_count())
+}
+
 fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverStep, problem: Option<Problem>) {
     use CutoverStep as S;
     let (number, from) = (cutover.number, cutover.step);
@@ -276,6 +282,8 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
     (cutover.step, cutover.turn, cutover.rounds) = (to, cutover.turn + 1, cutover.rounds_now(state));
     let because = cutover.problem.as_ref().filter(|_| gives_up).map_or("", |problem| &problem.why);
     let event = HistoryEvent::CutoverStepBegan { number, step: to, why: because.to_owned() };
+    // A confirmation is recorded after a sync, which has listed the sources with their writers stopped.
+    let is_synced = stamp.format >= Format::SINGLE_LAST_ROUND && from == S::Stop && !cutover.settings.has_command;
     let parts = cutover.migrations(state).filter(|table| table.is_published() && cutover.is_last_of(table));
     let tables: Vec<MigrationId> = parts.map(|table| table.id).collect();
     state.cutovers.insert(number, cutover);
@@ -288,7 +296,7 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
                 S::Verify => rounds::begin_task(migration, stamp, Task::Verify { depth: Depth::Full, repair: false }),
                 S::Proof => rounds::begin_task(migration, stamp, Task::Verify { depth: Depth::Final, repair: false }),
                 S::HandOver => rounds::begin_task(migration, stamp, Task::HandOver),
-                S::LastRound => rounds::request_sync(migration, stamp),
+                S::LastRound if !is_synced || has_changed(migration) => rounds::request_sync(migration, stamp),
                 _ if gives_up && matches!(from, S::Verify | S::Proof) => {
                     // The commit of a compaction may have been applied, so its round goes on.
                     if migration.open_task().is_some()
