@@ -91,6 +91,8 @@ impl Format {
     pub const WAKING: Self = Self(11);
     /// The answer to a round's question lapses once the table has caught up.
     pub const LAPSING_ANSWERS: Self = Self(11);
+    /// No collection follows a verification that has written nothing.
+    pub const READ_ONLY_VERIFICATIONS: Self = Self(11);
     /// The sync before a cut-over's confirmation is the last round of an unchanged table.
     pub const SINGLE_LAST_ROUND: Self = Self(11);
 }

@@ -229,6 +229,13 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
     let mut event = None;
     let settings = state.cutover_of(migration).map(|cutover| cutover.settings).unwrap_or_default();
     state.change(fence.migration, stamp, |migration| {
+        if stamp.format >= Format::READ_ONLY_VERIFICATIONS && matches!(end, TaskEnd::Verified(..)) {
+            migration.end_checking();
+            // Only a search for duplicates, which takes further stages, and Spark leave files to collect.
+            if migration.stages.len() == 1 && migration.plan.as_ref().is_some_and(|plan| plan.spark.is_none()) {
+                migration.stages.clear();
+            }
+        }
         rounds::discard(migration);
         let following = migration.following.get_or_insert_default();
         following.task = next;
