@@ -49,7 +49,7 @@ def verification_and_probation(scene: Scene) -> None:
     require_between("listings of a check", sum(entry.kind == "LIST" for entry in traffic[first:second]), 2, 8, traffic)
     require("on probation cannot be" not in (scene.folder / "node.log").read_text(), "a check of the probation has failed")
     reads = len(verification.of("GET", "HEAD", below="old"))
-    require_between("source reads of a verification", reads, files, files + 40, verification)
+    require_between("source reads of a verification", reads, files, files + 2, verification)
 
 
 def doubled_slashes(scene: Scene) -> None:

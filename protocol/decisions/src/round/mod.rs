@@ -8,11 +8,11 @@ mod guest;
 mod narrowing;
 mod outcome;
 mod poll;
+mod recorded;
 mod relocation;
 pub mod removal;
 mod replacement;
 pub(super) mod rules_change;
-mod sampling;
 mod sections;
 #[cfg(test)]
 mod tests;

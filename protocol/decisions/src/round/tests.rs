@@ -4,7 +4,9 @@ use std::sync::Arc;
 use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
 use skein_model::inspection::Inspection;
+use skein_model::plan::Plan;
 use skein_model::plan::change::ChangeMode;
+use skein_model::problem::{Code, Problem};
 use skein_model::round::{FileDigest, GroupChange, GroupId, GroupKind, GroupSource, PlannedRound, SourceListing};
 use skein_model::source::AcidSnapshot;
 
@@ -179,46 +181,67 @@ fn keys_are_endangered_only_if_the_upsert_has_displaced_rows_and_a_source_file_h
     assert_eq!(planner.files_with_endangered_keys(&plan, &listing), [], "in a repair");
 }
 
-/// An unchanged table in a store, and an inspection of one of its two files.
-fn sampled_table() -> (RoundPlanner, SourceListing, Inspection) {
+/// An unchanged table in a store, and an inspection of it without files.
+fn recorded_table() -> (RoundPlanner, SourceListing, Inspection) {
     let (mut planner, listing) = upsert_with_rejects();
-    let mut sample = skein_planner::samples::inspection();
-    sample.location = "s3://old/plays".to_owned();
-    sample.files = sample.files.iter().take(1).collect();
-    sample.readings = vec![skein_planner::samples::reading()];
-    sample.readings[0].formats.insert(Hash256::of(b"parquet"));
-    planner.index.rules.change = None;
-    planner.index.rules.source.location.clone_from(&sample.location);
-    planner.index.rules.readings.clone_from(&sample.readings);
-    (planner, listing, sample)
+    let rules = &mut planner.index.rules;
+    rules.change = None;
+    rules.source.location = "s3://old/plays".to_owned();
+    rules.source.reading.is_strict = true;
+    let mut declared = Inspection::of_source(&rules.source, Default::default());
+    declared.format = None;
+    declared.columns.clear();
+    declared.problems.push(Problem::new(Code::NoSchema, "the table", "it has no file", "describe it"));
+    declared.readings = vec![skein_planner::samples::reading()];
+    rules.readings.clone_from(&declared.readings);
+    rules.readings[0].formats = [Hash256::of_document(&rules.source.format).unwrap()].into();
+    (planner, listing, declared)
 }
 
 #[test]
-fn a_sample_stands_only_for_copied_files_of_one_recorded_format() {
-    let (mut planner, mut listing, _) = sampled_table();
-    assert!(planner.may_verify_from_sample(&listing, true));
+fn the_rules_stand_only_for_copied_files_of_their_one_format() {
+    let (mut planner, mut listing, _) = recorded_table();
+    assert!(planner.may_verify_as_recorded(&listing, true));
     listing.files.update(|file| file.bytes += 1);
-    assert!(!planner.may_verify_from_sample(&listing, true));
-    assert!(planner.may_verify_from_sample(&listing, false));
-    planner.index.rules.readings[0].formats.insert(Hash256::of(b"another dialect"));
-    assert!(!planner.may_verify_from_sample(&listing, false));
-    planner.index.rules.readings.clear();
-    assert!(!planner.may_verify_from_sample(&listing, false));
+    assert!(!planner.may_verify_as_recorded(&listing, true));
+    assert!(planner.may_verify_as_recorded(&listing, false));
+    let changes: [fn(&mut Plan); 4] = [
+        |rules| rules.readings[0].formats.extend([Hash256::of(b"another dialect")]),
+        |rules| rules.readings[0].formats = [Hash256::of(b"another dialect")].into(),
+        |rules| rules.readings.clear(),
+        |rules| rules.source.reading.is_strict = false,
+    ];
+    let recorded = planner.index.rules.clone();
+    for (number, change) in changes.into_iter().enumerate() {
+        planner.index.rules.clone_from(&recorded);
+        change(&mut planner.index.rules);
+        assert!(!planner.may_verify_as_recorded(&listing, false), "change {number}");
+    }
 }
 
 #[test]
-fn a_sample_that_differs_from_the_record_is_not_completed() {
-    let (planner, listing, sample) = sampled_table();
-    assert_eq!(planner.completed_sample(&listing, sample.clone()).unwrap().files, listing.files);
-    let changes: [fn(&mut Inspection); 4] = [
-        |sample| sample.columns.swap(0, 1),
-        |sample| sample.location.push('2'),
-        |sample| sample.readings[0].settings = Hash256::of(b"another zone"),
-        |sample| sample.readings[0].formats = [Hash256::of(b"another dialect")].into(),
+fn files_that_batches_would_divide_need_their_footers() {
+    let (planner, mut listing, _) = recorded_table();
+    listing.files.update(|file| file.bytes = 100 << 20);
+    assert!(!planner.may_verify_as_recorded(&listing, false));
+}
+
+#[test]
+fn an_inspection_that_differs_from_the_record_is_not_completed() {
+    let (planner, listing, declared) = recorded_table();
+    let completed = planner.completed_as_recorded(&listing, declared.clone()).unwrap();
+    assert_eq!(completed.files, listing.files);
+    assert_eq!(completed.columns, planner.index.rules.source.columns);
+    let changes: [fn(&mut Inspection); 5] = [
+        |declared| declared.location.push('2'),
+        |declared| declared.readings[0].definition = Hash256::of(b"other columns"),
+        |declared| declared.readings[0].settings = Hash256::of(b"another zone"),
+        |declared| declared.inputs.reading.subfolders = true,
+        |declared| declared.problems[0].code = Code::LocationForbidden,
     ];
-    for change in changes {
-        let mut changed = sample.clone();
+    for (number, change) in changes.into_iter().enumerate() {
+        let mut changed = declared.clone();
         change(&mut changed);
-        assert!(planner.completed_sample(&listing, changed).is_none());
+        assert!(planner.completed_as_recorded(&listing, changed).is_none(), "change {number}");
     }
 }

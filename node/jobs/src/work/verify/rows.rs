@@ -16,7 +16,7 @@ use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{PlanKind, Planned, StageKind};
 use skein_model::round::{Output, PartitionScope, SourceListing};
 use skein_model::source::InspectionPurpose;
-use skein_node_runtime::planning::inputs::{FEW_FILES, Reach};
+use skein_node_runtime::planning::inputs::Reach;
 use skein_node_runtime::published::listing::list_all;
 use skein_node_runtime::published::others::{Judgement, RejectsTable};
 use skein_node_runtime::published::read_files;
@@ -96,7 +96,7 @@ impl Worker {
         Ok(RowReading::Begins(Box::new(entry)))
     }
 
-    /// Inspects a few files if they can stand for the listed ones, and otherwise all in the `scope`.
+    /// Inspects the files in the `scope`, unless the table's rules already say how the listed ones are read.
     async fn inspect_to_verify(
         &self,
         planner: &Arc<RoundPlanner>,
@@ -105,18 +105,16 @@ impl Worker {
         scope: PartitionScope,
         reads_changed: bool,
     ) -> Result<Inspection, WorkError> {
-        let scope = sources.scope(scope);
         let purpose = InspectionPurpose::Verification;
         let listed = listing.clone();
-        if listing.files.len() > FEW_FILES
-            && self.with(planner, move |planner| planner.may_verify_from_sample(&listed, reads_changed)).await?
+        if self.with(planner, move |planner| planner.may_verify_as_recorded(&listed, reads_changed)).await?
         {
-            let sample = self.inspect(planner, sources, Reach::FewFiles(scope.clone()), purpose).await?;
-            if let Some(inspection) = planner.completed_sample(listing, sample) {
+            let declared = self.inspect(planner, sources, Reach::Scope(PartitionScope::NoFiles), purpose).await?;
+            if let Some(inspection) = planner.completed_as_recorded(listing, declared) {
                 return Ok(inspection);
             }
         }
-        self.inspect(planner, sources, Reach::Scope(scope), purpose).await
+        self.inspect(planner, sources, Reach::Scope(sources.scope(scope)), purpose).await
     }
 
     /// Compares the sums of the batches, and runs the checks and the witness.
