@@ -1,4 +1,4 @@
-"""Limits on the requests and bytes of a copy, a round and a poll, and the report's account of them."""
+"""Limits on the requests and bytes of a copy, a round, a verification and a poll, and the report's account of them."""
 
 from collections import Counter
 
@@ -104,6 +104,36 @@ def small_round(scene: Scene) -> None:
     require_between("source bytes for each added byte", traffic.of(below="old").read() / scene.store.size(new_file), 1, 2, traffic)
     require_between("reads of each new byte", traffic.of(below="new").read() / traffic.written(), 0, 2, traffic)
     require_between("requests", len(traffic), 1, 16, traffic)
+
+
+def files_are_read_once(scene: Scene) -> None:
+    """Footers, read-backs and SQL checks share one download of each small file, and no step reads the files of an earlier one."""
+
+    def require_reads(step: str, traffic: Traffic, folder: str, keys: list[str]) -> None:
+        reads = Counter(request.key for request in traffic.of("GET", below=folder))
+        require(reads == Counter(keys), f"{step} has read {dict(reads)}, expected each of {keys} once")
+
+    data = "new/w/db/checked/data/"
+    rules = {"clean": [{"dropDuplicates": "exact"}], "validate": {"checks": [{"name": "few", "sql": "count(id) < 5"}]}}
+    scene.add_days("checked", range(3))
+    scene.copy("checked", follow={"every": "366d", "settle": "1s"}, **rules)
+    copied = scene.published_files("checked")
+    require_reads("the copy", scene.store.take_log(), data, copied)
+
+    scene.add_days("checked", range(3, 4))
+    traffic = scene.traffic_of("sync", "db.checked", "--wait")
+    published = scene.published_files("checked")
+    require_reads("the round", traffic, data, [key for key in published if key not in copied])
+
+    traffic = scene.traffic_of("verify", "db.checked")
+    require_reads("the verification", traffic, data, published)
+    require_reads("the verification", traffic, "old", scene.store.keys(f"{SOURCES}/checked/"))
+    require_between("listings of a verification", len(traffic.of("LIST")), 1, 1, traffic)
+
+    # The check fails only if the rows of the files that stay unread are counted.
+    scene.add_days("checked", range(4, 5))
+    scene.run("sync", "db.checked", "--wait").expect(3)
+    require("CHECK_FAILED" in scene.run("show", "db.checked", "-o", "json").stdout, "the round has stopped for another reason")
 
 
 def idle_poll(scene: Scene) -> None:

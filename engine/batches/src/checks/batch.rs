@@ -15,7 +15,7 @@ use skein_model::data_plane::{BatchRequest, CheckResult, CheckTask, Class, Failu
 
 use super::Checks;
 use super::hash_file::{self, RangeReader};
-use super::parts::CheckedRows;
+use super::parts::{CheckedRows, reading};
 
 /// Runs a task. A file that is missing or cannot be decoded is a result.
 ///
@@ -85,7 +85,8 @@ fn run(from: &Files, request: &BatchRequest, task: &CheckTask, cancel: &Cancel) 
             Ok(CheckResult::Partition(counts))
         }
         CheckTask::Aggregate { table, pieces, ranges } => {
-            let mut rows = CheckedRows::new(from, plan, table, cancel)?;
+            let ahead = reading(from, pieces.iter().flat_map(|piece| &piece.files));
+            let mut rows = CheckedRows::new(&ahead, plan, table, cancel)?;
             let mut results = Vec::new();
             let mut hashes = None;
             for piece in pieces {

@@ -5,7 +5,7 @@ use arrow::datatypes::SchemaRef;
 use skein_engine_catalogs::iceberg::read::Scan;
 use skein_engine_catalogs::iceberg::table::{metadata_of, spelt};
 use skein_engine_storage::cancel::Cancel;
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, WantedFile};
 use skein_model::data_plane::{Aggregates, CheckAnswer, CheckFile, CheckRequest, Failure, TableView};
 use skein_model::plan::Plan;
 
@@ -19,8 +19,16 @@ const MOST_KEPT_BYTES: usize = 2_048;
 /// # Errors
 /// When a file cannot be read.
 pub fn check_table(files: &Files, request: &CheckRequest, cancel: &Cancel) -> Result<CheckAnswer, Failure> {
-    by_parts(request, CheckedRows::new(files, &request.plan, &request.table, cancel)?)
+    let unknown = request.parts.iter().filter(|part| part.known.is_none());
+    let ahead = reading(files, unknown.flat_map(|part| &part.files));
+    by_parts(request, CheckedRows::new(&ahead, &request.plan, &request.table, cancel)?)
         .map_err(|failure| Failure { problem: failure.problem.of(&request.plan.source.dataset), ..failure })
+}
+
+/// The same files for checks that will read `wanted` in this order. A part may have a single file, so its own scan cannot open
+/// files ahead.
+pub(super) fn reading<'a>(files: &Files, wanted: impl Iterator<Item = &'a CheckFile>) -> Files {
+    files.reading(wanted.map(|file| WantedFile::footer(spelt(files, &file.location))))
 }
 
 /// Reads the columns that a plan's checks name.

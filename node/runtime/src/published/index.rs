@@ -28,8 +28,8 @@ pub(super) struct IndexBlobs {
 enum IndexBase {
     /// A stored index, or its root.
     Stored(Hash256),
-    /// Until then, the index follows from the first copy's plan and the results of its last stage.
-    FirstCopy { plan: Hash256, run: Run, results: Vec<Hash256> },
+    /// Until then, the index follows from the first copy's plan and the results of its last stage. Its record has the aggregates.
+    FirstCopy { plan: Hash256, run: Run, results: Vec<Hash256>, record: Hash256 },
 }
 
 impl IndexBlobs {
@@ -40,7 +40,7 @@ impl IndexBlobs {
             None => {
                 let done = stages.last().into_iter().flatten().filter_map(|batch| batch.done);
                 let results = done.map(|(result, _)| result).collect();
-                IndexBase::FirstCopy { plan: intent.plan, run: intent.run, results }
+                IndexBase::FirstCopy { plan: intent.plan, run: intent.run, results, record: intent.evidence }
             }
         };
         let unfolded = match following {
@@ -70,10 +70,18 @@ impl Published {
         let IndexBlobs { base, unfolded } = self.index_blobs.clone();
         let mut index = match base {
             IndexBase::Stored(blob) => core.document(INDEX, blob).await?,
-            IndexBase::FirstCopy { plan, run, results } => {
+            IndexBase::FirstCopy { plan, run, results, record } => {
                 let plan = core.executable_plan(plan).await?;
                 let results = condensed_results(core, &plan, results).await?;
-                core.compute(move || TableIndex::of_first(&plan, run, results)).await?
+                let mut index = core.compute(move || TableIndex::of_first(&plan, run, results)).await?;
+                if !index.rules.checks.sql.is_empty() {
+                    match core.commit_record(record).await {
+                        // Without the aggregates, the next checks read the files.
+                        Err(DocumentError::Bad(_)) => {}
+                        record => index.aggregates = record?.aggregates,
+                    }
+                }
+                index
             }
         };
         let records: Vec<RoundRecord> = documents(core, "a round's record", unfolded).await?;

@@ -34,6 +34,8 @@ use crate::{judge, packing};
 
 /// One loss in packing stops the run, so the evidence need not name thousands.
 const NAMED_LOSSES: usize = 20;
+/// Every report reads the record of a first copy, so that of a larger table leaves the aggregates to the first round.
+const MOST_FIRST_PARTS: usize = 20_000;
 
 /// The changes that a run is about to commit.
 #[derive(Debug)]
@@ -270,8 +272,10 @@ impl RoundOutcome {
         if plan.checks.sql.is_empty() || !self.is_judged() {
             return None;
         }
-        // The record of a first copy keeps no aggregates.
-        Some(if plan.kind().is_round() { self.index.check_parts() } else { (Vec::new(), self.index.as_one_part()) })
+        if !plan.kind().is_round() && self.index.groups.len() > MOST_FIRST_PARTS {
+            return Some((Vec::new(), self.index.as_one_part()));
+        }
+        Some(self.index.check_parts())
     }
 
     /// Frees the groups of a new table once it is staged. Neither its evidence nor its record needs them.
@@ -344,7 +348,8 @@ impl RoundOutcome {
     pub fn record(self, plan: &Plan, evidence: TableEvidence, staged: Option<StagedRound>, now: u64) -> RoundRecord {
         let rows_removed = self.target.removed.iter().map(|file| file.rows).sum();
         let Some(round) = plan.round() else {
-            return RoundRecord { rows_removed, removal: self.removal, evidence, staged, ..RoundRecord::default() };
+            let Self { removal, aggregates, .. } = self;
+            return RoundRecord { rows_removed, removal, evidence, staged, aggregates, ..RoundRecord::default() };
         };
         let version = match &staged {
             None => round.base.version,

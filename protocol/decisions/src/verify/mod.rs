@@ -277,6 +277,12 @@ impl Findings {
     }
 }
 
+/// Whether reading a table's copied files can prove that each still has the rows that were copied.
+#[must_use]
+pub fn is_provable(index: &TableIndex) -> bool {
+    !index.of_kind(GroupKind::Copied).any(integrity::lacks_checksum)
+}
+
 fn counts(source: RowSum, target: RowSum) -> String {
     let rows = shown::counted(source.rows, "row");
     if source.rows == target.rows {

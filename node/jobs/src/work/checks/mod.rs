@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use skein_decisions::checking::CheckFindings;
+use skein_decisions::index::TableIndex;
 use skein_decisions::round::RoundOutcome;
+use skein_decisions::verify;
 
 use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
@@ -40,8 +42,18 @@ impl Worker {
         Ok(self.core.act(|plane| plane.check_table(request)).await?)
     }
 
+    /// The parts of a table whose files have just been proved unchanged. Their recorded aggregates save reading them again.
+    pub(in crate::work) fn proved_parts(&self, index: &TableIndex) -> Vec<CheckPart> {
+        if !verify::is_provable(index) {
+            return index.as_one_part();
+        }
+        let (keys, mut parts) = index.check_parts();
+        self.recall_aggregates(&keys, &mut parts);
+        parts
+    }
+
     /// Gives `parts`, which have these `keys`, the aggregates that this node remembers.
-    pub(in crate::work) fn recall_aggregates(&self, keys: &[String], parts: &mut [CheckPart]) {
+    pub(super) fn recall_aggregates(&self, keys: &[String], parts: &mut [CheckPart]) {
         let mut known: BTreeMap<String, Aggregates> =
             self.core.recall(&ValuesOf::Checks(self.context.id)).unwrap_or_default();
         for (key, part) in keys.iter().zip(parts).filter(|(_, part)| part.known.is_none()) {

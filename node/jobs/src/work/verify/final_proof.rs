@@ -38,8 +38,7 @@ impl Worker {
             return Ok(verdicts);
         }
         let table = TableView { metadata_location: planner.base.metadata_location.clone(), updates: Vec::new() };
-        let (keys, mut parts) = planner.index.check_parts();
-        self.recall_aggregates(&keys, &mut parts);
+        let parts = self.proved_parts(&planner.index);
         Ok(self.check(&plan, table, parts, &Arc::default()).await?.checks)
     }
 

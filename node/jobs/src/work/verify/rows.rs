@@ -107,8 +107,7 @@ impl Worker {
     ) -> Result<Inspection, WorkError> {
         let purpose = InspectionPurpose::Verification;
         let listed = listing.clone();
-        if self.with(planner, move |planner| planner.may_verify_as_recorded(&listed, reads_changed)).await?
-        {
+        if self.with(planner, move |planner| planner.may_verify_as_recorded(&listed, reads_changed)).await? {
             let declared = self.inspect(planner, sources, Reach::Scope(PartitionScope::NoFiles), purpose).await?;
             if let Some(inspection) = planner.completed_as_recorded(listing, declared) {
                 return Ok(inspection);
@@ -151,7 +150,7 @@ impl Worker {
         findings.compare_with_index(&survey, readings);
         // Files that others have removed may be gone, and checks read only the files of the index.
         let may_check = !findings.has_difference() && survey.missing.is_empty() && !is_index_behind;
-        let parts = if may_check && !plan.checks.sql.is_empty() { index.as_one_part() } else { Vec::new() };
+        let parts = if may_check && !plan.checks.sql.is_empty() { self.proved_parts(&index) } else { Vec::new() };
         let table = TableView { metadata_location: round.base.metadata_location.clone(), updates: Vec::new() };
         let mut rejects = published.judge_rejects(core, &index, false).await?;
         // A compaction since the plan is not in the index, so only its verdict counts.
