@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::json;
-use skein_ledger::Phase;
+use skein_ledger::{Answer, Entry, Phase};
 use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::env::Env;
@@ -232,6 +232,28 @@ fn a_collection_that_fails_is_done_later() {
         assert_eq!(site.world.calls(Call::Collect), 2, "three faults strike one call");
         let kept = site.world.objects().iter().filter(|location| location.contains("/data/")).count();
         assert_eq!(kept, 2);
+        site.assert_whole("a");
+    });
+}
+
+/// After a change of the leader, the entry of an actor that has died can be applied while its successor has the same job.
+#[test]
+fn a_batch_that_a_late_entry_opens_is_run() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 3).await;
+        let mut running = site.world.hold(Call::RunBatch, None);
+        site.apply(&policy("")).await;
+        running.entered(1).await;
+        let (fence, runner, late) = site.look("a", |table| (table.fence(), table.owner, table.next_attempt));
+        let (batch, attempt, _) = site.look("a", |table| table.running_batches()[0]);
+        let ledger = site.node.ledger();
+        let (returned, started) = tokio::join!(
+            ledger.propose(Entry::BatchReturned { fence, batch, attempt }, "an earlier actor"),
+            ledger.propose(Entry::BatchStarted { fence, batch, attempt: late, runner }, "an earlier actor"),
+        );
+        assert_eq!((returned.unwrap().1, started.unwrap().1), (Answer::Applied, Answer::Applied));
+        running.release();
+        site.until_committed().await;
         site.assert_whole("a");
     });
 }

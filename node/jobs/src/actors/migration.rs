@@ -36,8 +36,8 @@ pub(super) enum MigrationMessage {
     Hand(Job, Option<NodeId>),
     /// A task ended: the job, its number, how.
     Over(Job, u64, Result<End, JobError>),
-    /// The record changed: look which jobs are still wanted.
-    Look,
+    /// End the tasks that the ledger no longer wants, and return the open batches that have no task.
+    Reconcile,
 }
 
 pub(super) struct MigrationState {
@@ -88,10 +88,6 @@ impl Actor for MigrationActor {
         })
     }
 
-    async fn post_start(&self, _: ActorRef<Self::Msg>, state: &mut Self::State) -> Result<(), ActorProcessingErr> {
-        state.close_orphans().await
-    }
-
     async fn handle(
         &self,
         myself: ActorRef<Self::Msg>,
@@ -101,7 +97,7 @@ impl Actor for MigrationActor {
         match message {
             MigrationMessage::Hand(job, runner) => state.begin(&myself, job, runner).await,
             MigrationMessage::Over(job, number, outcome) => state.over(job, number, outcome).await,
-            MigrationMessage::Look => {
+            MigrationMessage::Reconcile => {
                 state.abort_unwanted()?;
                 state.close_orphans().await
             }
@@ -125,7 +121,7 @@ impl MigrationState {
             }
             JobContext::of(state, migration, job, now)
         };
-        let Some(context) = self.core.ledger.read(context) else { return self.not_begun(job, End::Done).await };
+        let Some(context) = self.core.ledger.read(context) else { return self.end(job, End::Done) };
         let (precondition, attempt) = match job {
             Job::Batch(batch) => {
                 let attempt = context.next_attempt;
@@ -140,7 +136,7 @@ impl MigrationState {
                     let core = self.core.clone();
                     tokio::spawn(async move { core.record(entry).await });
                 } else if !lends && let Recorded::Superseded = self.core.record(entry).await? {
-                    return self.not_begun(job, superseded(job)).await;
+                    return self.end(job, superseded(job));
                 }
                 self.core.metrics.count(|stats| {
                     stats.batches_started += 1;
@@ -171,8 +167,7 @@ impl MigrationState {
             let _ = myself.cast(MigrationMessage::Over(job, number, outcome));
         });
         self.jobs.insert(job, Open { number, precondition, closing, _task: task });
-        // What was applied while the start was being recorded may have made it pointless already.
-        if defects::is(Defect::EffectBeforeRecord) { Ok(()) } else { self.abort_unwanted() }
+        Ok(())
     }
 
     fn worker(&mut self, context: JobContext, attempt: Attempt, job: Job, runner: Option<NodeId>) -> Worker {
@@ -259,13 +254,6 @@ impl MigrationState {
 
     fn is_wanted(&self, precondition: Precondition) -> bool {
         self.core.migration_is(self.id, |migration| precondition.holds(migration))
-    }
-
-    /// A batch that cannot begin may be open already, from a hand-out that was recorded after its actor's death: an actor
-    /// that was built before that was applied has not closed it, and it was taken for this job.
-    async fn not_begun(&mut self, job: Job, end: End) -> Result<(), ActorProcessingErr> {
-        self.close_orphans().await?;
-        self.end(job, end)
     }
 
     fn end(&self, job: Job, end: End) -> Result<(), ActorProcessingErr> {

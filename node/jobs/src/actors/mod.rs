@@ -4,7 +4,7 @@
 //! of them as the node sees it. Not here: decisions (`skein_protocol::{schedule, machine}`).
 //!
 //! ```text
-//!            supervisor ◄── listener (what was applied)
+//!            supervisor ◄── the changes of the ledger
 //!            │        │
 //!       dispatcher   migration, migration, …   ── tasks: one for each piece of work
 //! ```
@@ -14,7 +14,6 @@
 
 mod deaths;
 mod dispatcher;
-mod listener;
 mod migration;
 mod supervisor;
 

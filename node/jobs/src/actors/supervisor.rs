@@ -4,18 +4,20 @@
 //! dispatcher. Holds: which jobs run where, so that whoever dies is built again without losing count; the pauses after
 //! failures that no entry records. An actor is stopped when its migration comes to rest.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use skein_decisions::fleet::load::PeerLoad;
 use skein_decisions::machine::{self, Step, outcome};
 use skein_decisions::schedule::Running;
-use skein_ledger::{Migration, Phase};
-use skein_model::ids::{BatchId, MigrationId, NodeId};
+use skein_ledger::fitness::Fitness;
+use skein_ledger::{ChangeCursor, Migration, Phase, State};
+use skein_model::ids::{MigrationId, NodeId};
 use skein_model::problem::Problem;
+use skein_node_cluster::ledger::Subscription;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::core::membership::session::SessionState;
 use skein_node_runtime::core::supervisor::StealResponse;
@@ -25,7 +27,6 @@ use tokio::time::sleep;
 
 use super::deaths::{self, ActorName, DeathCounts};
 use super::dispatcher::{Dispatcher, DispatcherMessage, DispatcherState};
-use super::listener::listen;
 use super::migration::{MigrationActor, MigrationMessage};
 use crate::job::{End, Job};
 
@@ -34,18 +35,12 @@ pub(super) struct Supervisor;
 
 #[derive(Debug)]
 pub(super) enum SupervisorMessage {
-    /// Entries were applied: the dispatcher looks.
+    /// Entries were applied, or a slot has become free.
     Wake,
     /// The dispatcher begins a job. A batch may name another node that runs it.
     Hand(MigrationId, Job, Option<NodeId>),
     /// A job ended.
     Ended(MigrationId, Job, End),
-    /// Entries were applied that may make jobs of these pointless.
-    Changed(Vec<MigrationId>),
-    /// Nobody knows what was applied.
-    AllChanged,
-    /// A hand-out was recorded.
-    Started(MigrationId, BatchId),
     /// The pause after a failure is over.
     Released(MigrationId),
     /// The pause after the dispatcher's death is over.
@@ -68,7 +63,12 @@ struct Child {
 pub(super) struct SupervisorState {
     core: Arc<Core>,
     myself: ActorRef<SupervisorMessage>,
+    /// Set while the dispatcher has been woken, and has not read the ledger yet.
     awake: Arc<AtomicBool>,
+    /// The same for the supervisor.
+    has_news: Arc<AtomicBool>,
+    /// The changes of migrations that have been reconciled.
+    cursor: ChangeCursor,
     _listener: Task,
     _session: Task,
     dispatcher: Option<ActorRef<DispatcherMessage>>,
@@ -92,14 +92,16 @@ impl Actor for Supervisor {
     type Arguments = Arc<Core>;
 
     async fn pre_start(&self, myself: ActorRef<Self::Msg>, core: Arc<Core>) -> Result<Self::State, ActorProcessingErr> {
-        let awake = Arc::new(AtomicBool::new(false));
+        let has_news = Arc::new(AtomicBool::new(false));
         // It subscribes before the first look at the state, so that nothing is missed in between.
-        let listener = Task::start(listen(core.ledger.subscribe(), myself.clone(), awake.clone()));
+        let listener = Task::start(listen(core.ledger.subscribe(), myself.clone(), has_news.clone()));
         let session = Task::start(follow_session(core.fleet.session.watch(), myself.clone()));
         Ok(SupervisorState {
             core,
             myself,
-            awake,
+            awake: Arc::default(),
+            has_news,
+            cursor: ChangeCursor::default(),
             _listener: listener,
             _session: session,
             dispatcher: None,
@@ -125,12 +127,9 @@ impl Actor for Supervisor {
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            SupervisorMessage::Wake => state.tell(DispatcherMessage::Wake),
+            SupervisorMessage::Wake => state.wake().await?,
             SupervisorMessage::Hand(id, job, runner) => state.hand(id, job, runner).await?,
-            SupervisorMessage::Ended(id, job, end) => state.ended(id, job, end),
-            SupervisorMessage::Changed(ids) => ids.into_iter().for_each(|id| state.look(id)),
-            SupervisorMessage::AllChanged => state.look_all(),
-            SupervisorMessage::Started(id, batch) => state.check_started(id, batch).await?,
+            SupervisorMessage::Ended(id, job, end) => state.ended(id, job, end).await?,
             SupervisorMessage::Released(id) => state.released(id).await?,
             SupervisorMessage::RestartDispatcher => state.start_dispatcher().await?,
 
@@ -237,9 +236,9 @@ impl SupervisorState {
     /// Without a session everything under way is given up: others may take over any time.
     async fn session(&mut self, session: SessionState) -> Result<(), ActorProcessingErr> {
         if session == SessionState::Acting {
-            self.close_given_up().await?;
-            self.tell(DispatcherMessage::Wake);
-            return Ok(());
+            // If nobody took over, the ledger still has the batches that were given up as running.
+            self.cursor = ChangeCursor::default();
+            return self.wake().await;
         }
         for (id, child) in std::mem::take(&mut self.children) {
             if !child.jobs.is_empty() {
@@ -255,19 +254,6 @@ impl SupervisorState {
         Ok(())
     }
 
-    /// Closes what was given up if nobody took over: the session goes on, and the ledger has these batches as running.
-    async fn close_given_up(&mut self) -> Result<(), ActorProcessingErr> {
-        let open: Vec<MigrationId> = self.core.ledger.read(|state| {
-            let ours = state.migrations().values().filter(|one| one.owner == self.core.node && one.running() > 0);
-            ours.map(|migration| migration.id).collect()
-        });
-        for id in open {
-            // An actor that is there already closes only the batches that none of its tasks works on.
-            self.review(id).await?;
-        }
-        Ok(())
-    }
-
     /// The actor of a migration, built if there is none.
     async fn child(&mut self, id: MigrationId) -> Result<&mut Child, ActorProcessingErr> {
         if !self.children.contains_key(&id) {
@@ -279,14 +265,46 @@ impl SupervisorState {
         Ok(self.children.get_mut(&id).expect("it was inserted if it was not there"))
     }
 
-    /// Has the migration's actor, which is started if need be, compare its jobs with the ledger.
-    async fn review(&mut self, id: MigrationId) -> Result<(), ActorProcessingErr> {
-        // Ignore send errors: the death of the actor is handled when it is reported.
-        let _ = self.child(id).await?.actor.cast(MigrationMessage::Look);
+    /// Reconciles the migrations that have changed, and those for which this node no longer qualifies, and wakes the dispatcher.
+    async fn wake(&mut self) -> Result<(), ActorProcessingErr> {
+        // Before the ledger is read, so that a later entry sends another message.
+        self.has_news.store(false, Ordering::Release);
+        let node = self.core.node;
+        let ids: BTreeSet<MigrationId> = self.core.ledger.read(|state| {
+            let fitness = Fitness::of(state);
+            let with_actors = self.children.keys().filter_map(|id| state.migration(*id));
+            let unfit = with_actors.filter(|migration| !fitness.may_own(node, migration));
+            let mut changed = state.migrations().changed_since(&mut self.cursor);
+            changed.retain(|migration| self.children.contains_key(&migration.id) || has_open_batches(migration, node));
+            changed.into_iter().chain(unfit).map(|migration| migration.id).collect()
+        });
+        for id in ids {
+            self.reconcile(id).await?;
+        }
+        if !self.awake.swap(true, Ordering::AcqRel) {
+            self.tell(DispatcherMessage::Wake);
+        }
         Ok(())
     }
 
-    fn ended(&mut self, id: MigrationId, job: Job, end: End) {
+    /// Makes a migration's tasks agree with the ledger. It follows every change of either, and nothing else starts that comparison.
+    ///
+    /// A migration with an open batch always has an actor, except during its back-off. So no batch stays open without a task.
+    async fn reconcile(&mut self, id: MigrationId) -> Result<(), ActorProcessingErr> {
+        let (node, now) = (self.core.node, self.core.now());
+        let is_open = !self.held.contains_key(&id) && self.core.migration_is(id, |one| has_open_batches(one, node));
+        if is_open || self.children.get(&id).is_some_and(|child| !child.jobs.is_empty()) {
+            // Ignore send errors: the death of the actor is handled when it is reported.
+            let _ = self.child(id).await?.actor.cast(MigrationMessage::Reconcile);
+        } else if !self.core.migration_is(id, |one| has_next(one, now))
+            && let Some(child) = self.children.remove(&id)
+        {
+            child.actor.stop(None);
+        }
+        Ok(())
+    }
+
+    async fn ended(&mut self, id: MigrationId, job: Job, end: End) -> Result<(), ActorProcessingErr> {
         if let Some(child) = self.children.get_mut(&id) {
             child.jobs.remove(&job);
         }
@@ -301,8 +319,8 @@ impl SupervisorState {
             }
         }
         self.tell(DispatcherMessage::Ended(id, job));
-        self.stop_if_at_rest(id);
         self.tell_if_idle();
+        self.reconcile(id).await
     }
 
     fn child_died(&mut self, id: MigrationId, why: &ActorProcessingErr) {
@@ -345,49 +363,9 @@ impl SupervisorState {
 
     async fn released(&mut self, id: MigrationId) -> Result<(), ActorProcessingErr> {
         self.held.remove(&id);
-        // A hand-out that its actor left open holds up its batch: an actor closes it.
-        let open = self.core.migration_is(id, |migration| migration.running() > 0);
-        if open {
-            // An actor that was there before may have been built before the hand-out was applied.
-            self.review(id).await?;
-        }
+        self.reconcile(id).await?;
         self.tell(DispatcherMessage::Release(id));
         Ok(())
-    }
-
-    fn look(&mut self, id: MigrationId) {
-        if let Some(child) = self.children.get(&id) {
-            let _ = child.actor.cast(MigrationMessage::Look);
-            self.stop_if_at_rest(id);
-        }
-    }
-
-    fn look_all(&mut self) {
-        let ids: Vec<MigrationId> = self.children.keys().copied().collect();
-        ids.into_iter().for_each(|id| self.look(id));
-    }
-
-    /// A hand-out that nobody here works on (its actor died while it was being recorded) is closed by an actor.
-    async fn check_started(&mut self, id: MigrationId, batch: BatchId) -> Result<(), ActorProcessingErr> {
-        let ours = self.core.migration_is(id, |one| one.owner == self.core.node);
-        if !ours {
-            return Ok(());
-        }
-        let known = self.children.get(&id).is_some_and(|child| child.jobs.contains_key(&Job::Batch(batch)));
-        if !known && !self.held.contains_key(&id) {
-            self.review(id).await?;
-        }
-        Ok(())
-    }
-
-    fn stop_if_at_rest(&mut self, id: MigrationId) {
-        let Some(child) = self.children.get(&id) else { return };
-        let now = self.core.now();
-        let stays = || self.core.migration_is(id, |one| has_next(one, now));
-        if child.jobs.is_empty() && !stays() {
-            child.actor.stop(None);
-            self.children.remove(&id);
-        }
     }
 
     fn tell_if_idle(&mut self) {
@@ -400,10 +378,23 @@ impl SupervisorState {
     }
 }
 
+fn has_open_batches(migration: &Migration, node: NodeId) -> bool {
+    migration.owner == node && migration.running() > 0
+}
+
 /// Whether the next job is about to come, and wants the plan that the actor holds.
 fn has_next(migration: &Migration, now: u64) -> bool {
     matches!(migration.step(), Phase::Execution | Phase::Validation | Phase::Commit)
         && !matches!(machine::next(migration, now), Step::Wait | Step::WaitUntil(_))
+}
+
+/// Tells the supervisor that entries were applied, once for all that arrive before it reads the ledger.
+async fn listen(mut notices: Subscription<State>, supervisor: ActorRef<SupervisorMessage>, has_news: Arc<AtomicBool>) {
+    while notices.next().await.is_some() {
+        if !has_news.swap(true, Ordering::AcqRel) && supervisor.cast(SupervisorMessage::Wake).is_err() {
+            return;
+        }
+    }
 }
 
 /// Tells the supervisor whether the node may act, whenever that changes.
