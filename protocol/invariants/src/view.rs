@@ -196,7 +196,7 @@ impl MigrationView {
             rounds: migration.following.as_ref().filter(|one| one.first.is_some()).map(|one| one.rounds),
             rules: migration.plan.as_ref().and_then(|plan| plan.rules.clone()),
             approved_rules: migration.approved_rules.clone(),
-            earlier: migration.earlier.iter().flat_map(|run| run.results.iter().flatten()).map(|done| done.0).collect(),
+            earlier: migration.earlier.iter().flat_map(|run| run.result_blobs()).collect(),
         }
     }
 

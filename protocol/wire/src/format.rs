@@ -95,6 +95,8 @@ impl Format {
     pub const READ_ONLY_VERIFICATIONS: Self = Self(11);
     /// The sync before a cut-over's confirmation is the last round of an unchanged table.
     pub const SINGLE_LAST_ROUND: Self = Self(11);
+    /// A retry continues a run that trouble with a service has stopped.
+    pub const CONTINUED_RUNS: Self = Self(11);
 }
 
 impl Format {

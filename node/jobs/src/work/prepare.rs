@@ -6,11 +6,11 @@ use std::sync::Arc;
 use skein_decisions::machine::outcome;
 use skein_decisions::schedule::waits_for;
 use skein_ledger::entry::{RulesApproval, Work};
-use skein_ledger::migration::RunKind;
+use skein_ledger::migration::{EarlierRun, RunKind};
 use skein_ledger::{Entry, Migration};
 use skein_model::ids::Generation;
 use skein_model::inspection::Inspection;
-use skein_model::plan::Planned;
+use skein_model::plan::{Plan, Planned};
 use skein_node_runtime::planning::first::{self, FirstPlan};
 use skein_node_runtime::planning::inputs::Subject;
 use skein_planner::{carry, inference};
@@ -102,6 +102,16 @@ impl Worker {
         Ok(entry)
     }
 
+    /// Whether `plan` is that of the `earlier` run again, so that the ledger keeps the finished batches of all its stages.
+    async fn continues(&self, earlier: &EarlierRun, plan: &Plan) -> Result<bool, WorkError> {
+        if earlier.stages.is_empty() {
+            return Ok(false);
+        }
+        let mut plan = Box::new(plan.clone());
+        skein_decisions::round::add_target_batches(&mut plan);
+        Ok(self.core.store_plan(plan).await?.0 == earlier.plan)
+    }
+
     /// Stores a plan, with the batches that it can keep of the run before, or a refusal. A plan's blob has the plan's hash.
     pub(super) async fn planned(
         &self,
@@ -116,7 +126,9 @@ impl Worker {
                 (hash, Planned::Refused(refusal))
             }
             Planned::Ready(mut plan) => {
-                if let Some(run) = migration.earlier.clone().filter(|run| run.results.iter().any(Option::is_some)) {
+                if let Some(run) = migration.earlier.clone().filter(|run| run.results.iter().any(Option::is_some))
+                    && !self.continues(&run, &plan).await?
+                {
                     let earlier = core.executable_plan(run.plan).await?;
                     let may_pack = core.config.packs_files;
                     let sizes = core.config.granularity;

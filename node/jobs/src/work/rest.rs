@@ -111,7 +111,8 @@ impl Worker {
         {
             return self.cleanup_failed(failure).await;
         }
-        let released = self.release_tables(&plan).await;
+        // A catalog may delete the folder of a table that is dropped, and the finished batches with it.
+        let released = if migration.can_continue() { Ok(()) } else { self.release_tables(&plan).await };
         self.finish_cleanup(released.map(|()| Entry::Collected { fence, files: all.files, bytes: all.bytes })).await
     }
 

@@ -1,5 +1,6 @@
 //! Outages are waited out in every job, are named from their first failure, and hide no fault of a table.
 
+mod continuing;
 mod drops;
 mod month;
 

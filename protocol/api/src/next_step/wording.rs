@@ -8,7 +8,7 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::proposals::ProposalEffect;
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, Phase, State};
-use skein_model::problem::Code;
+use skein_model::problem::{Code, ProblemKind};
 use skein_model::shown;
 
 use super::chore::{Chore, predates_policy};
@@ -256,6 +256,7 @@ impl StepSubject<'_> {
         let table = self.first;
         let id = self.id();
         let code = table.problem_code().unwrap_or(Code::DocumentMissing);
+        let kind = table.problem.as_ref().and_then(|problem| problem.kind());
         let summary = format!("{} needs attention ({code}).", table.dataset);
         let inspect = |label: &str, command: &[&str]| self.make(NextKind::Inspect, label, summary.clone(), command);
         let differs = table.verified().is_some_and(|last| last.result == Comparison::Differs);
@@ -271,6 +272,10 @@ impl StepSubject<'_> {
                 self.make(NextKind::Inspect, "See the lost partitions", summary, &["show", &id])
             }
             _ if scope == Scope::Several => inspect("See the problem", &["show", &id]),
+            _ if table.phase == Phase::Paused && kind == Some(ProblemKind::CredentialsRefused) => {
+                let summary = format!("Correct or renew the credentials first, or {} will pause again.", table.dataset);
+                self.action(NextKind::Resume, "Resume", summary, "resume", None)
+            }
             Code::LossNotAccepted => inspect("See what would be lost", &["report", &id]),
             Code::Anomaly => inspect("See the findings", &["anomalies", &id]),
             Code::SourceChanged | Code::PlanChanged if can_retry => {

@@ -8,7 +8,7 @@ use skein_ledger::{Migration, Phase, State};
 use skein_model::connection::is_object;
 use skein_model::data_plane::{Class, Failure, Service};
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::problem::Code;
+use skein_model::problem::{Code, ProblemKind};
 
 use super::outcome::MAX_BACKOFF_MILLIS;
 
@@ -59,6 +59,7 @@ pub fn verifies_without(state: &State, migration: &Migration, resource: &Resourc
 pub fn suspects(failure: &Failure) -> &'static [Service] {
     use Service::{NodeDisk, Source, Staging, Target};
     match (failure.unavailable, failure.code(), failure.class) {
+        _ if failure.problem.kind() == Some(ProblemKind::CredentialsRefused) => &[],
         (Some(NodeDisk), ..) => &[],
         (Some(Staging), ..) => &[Staging],
         // A batch reads its target's files as it reads a source, and Spark's files as it reads a target.
@@ -75,7 +76,8 @@ pub fn suspects(failure: &Failure) -> &'static [Service] {
 /// The outage that a probe's failure shows, unless that is about the node or the configuration.
 #[must_use]
 pub fn of_probe(resource: Resource, failure: Failure) -> Option<OutageCause> {
-    let is_of_service = matches!(failure.code(), Code::Io | Code::CatalogUnavailable | Code::DiskFull);
+    let is_of_service = matches!(failure.code(), Code::Io | Code::CatalogUnavailable | Code::DiskFull)
+        && failure.problem.kind() != Some(ProblemKind::CredentialsRefused);
     (is_of_service && failure.class == Class::Transient).then_some(OutageCause {
         resource,
         problem: failure.problem,

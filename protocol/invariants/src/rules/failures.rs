@@ -9,7 +9,7 @@ use skein_ledger::members::Standing;
 use skein_ledger::migration::{BatchState, Phase};
 use skein_model::data_plane::Class;
 use skein_model::ids::NodeId;
-use skein_model::problem::Code;
+use skein_model::problem::{Code, ProblemKind};
 
 use super::transitions::short;
 use crate::step::AppliedChange;
@@ -118,6 +118,8 @@ fn deserves(step: &AppliedChange<'_>) -> Option<String> {
         match step.entry {
             Entry::Compared { problem: Some(_), .. } => return Some("the compared table differs".to_owned()),
             Entry::Refused { .. } => return Some("the dataset is refused".to_owned()),
+            Entry::BatchFailed { problem, .. } | Entry::WorkFailed { problem, .. }
+                if problem.kind() == Some(ProblemKind::CredentialsRefused) => {}
             Entry::BatchFailed { problem, class, batch, .. } if problem.code != Code::SourceChanged => {
                 let failures = before.batch(*batch).map_or(0, |batch| batch.failures) + 1;
                 return enough(*class, failures, before.attempts);

@@ -36,9 +36,10 @@ use super::due::Place;
 use super::entry::{Answer, Entry, Fence};
 use super::exports::Milestone;
 use super::fold::{Fold, Proposal};
-use super::following::EarlierRun;
 use super::migration::history::HistoryEvent;
-use super::migration::{BatchCounts, HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
+use super::migration::{
+    BatchCounts, EarlierRun, HISTORY_LIMIT, HistoryItem, Migration, Phase, StageResults, WorkState,
+};
 use super::migrations::SharedMigration;
 use super::state::{Claim, State};
 use super::tally::{Part, Tally};
@@ -371,13 +372,18 @@ fn next_run_keeping(migration: &mut Migration) {
     if migration.is_inferring() {
         return next_run_after_inference(migration);
     }
-    let results: Vec<_> = migration.stages.last().into_iter().flatten().map(|batch| batch.done).collect();
+    let mut stages: Vec<StageResults> =
+        migration.stages.iter().map(|stage| stage.iter().map(|batch| batch.done).collect()).collect();
+    let results = stages.last().cloned().unwrap_or_default();
+    if !migration.can_continue() {
+        stages.clear();
+    }
     let has_progress = migration.stages.iter().flatten().any(|batch| batch.done.is_some() && batch.ended_at > 0);
     let before = migration.earlier.take();
     let first_run = before.as_ref().map_or(migration.run, |earlier| earlier.first_run);
     let fruitless = before.as_ref().filter(|_| !has_progress).map_or(0, |earlier| earlier.fruitless) + 1;
     let earlier = match &migration.plan {
-        Some(plan) => Some(Box::new(EarlierRun { first_run, plan: plan.hash, results, fruitless })),
+        Some(plan) => Some(Box::new(EarlierRun { first_run, plan: plan.hash, results, fruitless, stages })),
         None => before,
     };
     next_run(migration);

@@ -286,7 +286,9 @@ fn supersede(
             deferred::stand_for(state, stamp, *id, Generation(generation.0 - 1));
         }
         let Some(migration) = state.migrations.get(id) else { continue };
-        if migration.phase.is_abandoned() && !stays.contains_key(id) {
+        // A run that could continue may still have an empty table in the catalog, which its cancellation drops.
+        let holds_name = stamp.format >= Format::CONTINUED_RUNS && migration.can_continue();
+        if migration.phase.is_abandoned() && !holds_name && !stays.contains_key(id) {
             if migration.is_proposed {
                 state.change(*id, stamp, |migration| {
                     migration.is_proposed = false;

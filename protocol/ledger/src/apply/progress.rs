@@ -43,17 +43,11 @@ pub(super) fn planned(
     let of_version = state.policies.get(&migration.policy).and_then(|record| record.approvals.last()).cloned();
     state.change(fence.migration, stamp, |migration| {
         migration.stages = plan.batches.iter().copied().map(Batches::new).collect();
-        let mut results = None;
         if !plan.is_inference {
             migration.inferred = Vec::new();
-            results = migration.earlier.as_mut().map(|earlier| std::mem::take(&mut earlier.results));
+            keep_batches(migration, plan.hash, kept);
         }
-        let results: BTreeSet<Hash256> = results.into_iter().flatten().flatten().map(|(hash, _)| hash).collect();
-        for (number, result, totals) in kept.iter().filter(|(_, result, _)| results.contains(result)) {
-            if let Some(stage) = migration.stages.last_mut().filter(|stage| *number < stage.counts().all) {
-                stage.update(*number as usize, |batch| batch.done = Some((*result, *totals)));
-            }
-        }
+        let kept_batches = kept.len().max(migration.batch_counts().0 as usize);
         // The approval of a version answers for its rules, but not for a change of the source.
         if let Some(rules) = plan.rules.as_ref().filter(|rules| rules.are_new && !migration.is_proposed)
             && migration.revised_in.take().is_some()
@@ -72,9 +66,8 @@ pub(super) fn planned(
                 migration.approved_rules.as_deref() == Some(&rules.key),
             ),
         };
-        let planned = |approval, question| {
-            Some(HistoryEvent::Planned { plan: plan.hash, kept_batches: kept.len(), approval, question })
-        };
+        let planned =
+            |approval, question| Some(HistoryEvent::Planned { plan: plan.hash, kept_batches, approval, question });
         migration.plan = Some(Box::new(plan.clone()));
         if required && !approved && !defects::is(Defect::ApprovalForgotten) {
             migration.phase = Phase::Approval;
@@ -90,6 +83,26 @@ pub(super) fn planned(
         planned(approval, None)
     });
     Ok(Answer::Applied)
+}
+
+/// Marks the batches of a new `plan` that the earlier run has finished: all of them if it continues with the same plan, and
+/// otherwise those that the planner has `kept`.
+fn keep_batches(migration: &mut Migration, plan: Hash256, kept: &[KeptBatch]) {
+    let Some(earlier) = &mut migration.earlier else { return };
+    let stages = std::mem::take(&mut earlier.stages);
+    if earlier.plan == plan {
+        for (stage, results) in migration.stages.iter_mut().zip(stages) {
+            for (number, done) in results.into_iter().enumerate() {
+                stage.update(number, |batch| batch.done = done);
+            }
+        }
+    }
+    let results: BTreeSet<Hash256> = earlier.results.drain(..).flatten().map(|(hash, _)| hash).collect();
+    for (number, result, totals) in kept.iter().filter(|(_, result, _)| results.contains(result)) {
+        if let Some(stage) = migration.stages.last_mut().filter(|stage| *number < stage.counts().all) {
+            stage.update(*number as usize, |batch| batch.done = Some((*result, *totals)));
+        }
+    }
 }
 
 pub(super) fn approval_asked(state: &mut State, stamp: Stamp<'_>, fence: Fence, approval: &RulesApproval) -> Applied {
@@ -280,7 +293,7 @@ pub(super) fn batch_failed(
             batch.problem = Some(Box::new(problem.clone()));
             batch.failures
         });
-        if problem.code == Code::SourceChanged {
+        if problem.code == Code::SourceChanged || problem.kind() == Some(ProblemKind::CredentialsRefused) {
             pause(migration, problem.clone());
             return Some(HistoryEvent::Paused { code: problem.code, why: None });
         }
@@ -319,6 +332,10 @@ pub(super) fn work_failed(
         migration.work.not_before = retry_at;
         migration.work.attempt = migration.next_attempt;
         migration.next_attempt = migration.next_attempt.next();
+        if problem.kind() == Some(ProblemKind::CredentialsRefused) {
+            pause(migration, problem.clone());
+            return Some(HistoryEvent::Paused { code: problem.code, why: None });
+        }
         let (failures, attempts) = (migration.work.failures, migration.attempts);
         if class == Class::Transient && failures < attempts {
             return Some(HistoryEvent::WorkRetried { phase: migration.phase, code: problem.code, failures, attempts });

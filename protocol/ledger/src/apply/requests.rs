@@ -196,6 +196,10 @@ pub(super) fn requested(
                 }
                 Request::Resume => resume(migration),
                 Request::Cancel => cancel(migration),
+                Request::Retry if stamp.format >= Format::CONTINUED_RUNS && migration.can_continue() => {
+                    next_run_keeping(migration);
+                    RequestOutcome::Retried
+                }
                 Request::Retry if migration.is_published() => {
                     rounds::discard(migration);
                     RequestOutcome::RoundRetried

@@ -7,8 +7,6 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
-use skein_model::ids::Run;
-use skein_model::plan::BatchTotals;
 use skein_model::problem::Problem;
 use skein_model::round::TargetVersion;
 
@@ -158,19 +156,6 @@ pub struct RecordedRound {
     pub masking: Option<MaskingRound>,
 }
 
-/// An earlier run whose finished batches the present one may keep.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EarlierRun {
-    /// The first run whose folder may hold files of the present one.
-    pub first_run: Run,
-    /// The earlier run's plan.
-    pub plan: Hash256,
-    /// The results of its last stage, by batch. Empty once the present run has a plan.
-    pub results: Vec<Option<(Hash256, BatchTotals)>>,
-    /// Runs in a row that were planned again without finishing a batch.
-    pub fruitless: u32,
-}
-
 impl Migration {
     /// When a round last gave the table other rules, or 0. An earlier scan has checked its jobs against the old ones.
     #[must_use]
@@ -278,10 +263,7 @@ impl Migration {
         let stages = self.stages.iter().chain(first.into_iter().flat_map(|first| &first.stages));
         let done = stages.flatten().filter_map(|batch| batch.done).map(|(hash, _)| hash);
         let intents = self.intent.as_deref().into_iter().chain(first.map(|first| &first.intent));
-        let earlier = self
-            .earlier
-            .iter()
-            .flat_map(|earlier| earlier.results.iter().flatten().map(|(hash, _)| *hash).chain([earlier.plan]));
+        let earlier = self.earlier.iter().flat_map(|earlier| earlier.result_blobs().chain([earlier.plan]));
         let rounds = self.following.iter().flat_map(|following| {
             following.records.iter().chain(&following.approved_plans).copied().chain(following.index)
         });

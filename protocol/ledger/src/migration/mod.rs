@@ -2,6 +2,7 @@
 
 mod batches;
 pub mod checking;
+mod earlier;
 pub mod following;
 pub mod history;
 mod kind;
@@ -24,9 +25,10 @@ use skein_model::plan::BatchTotals;
 use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
-use super::following::{EarlierRun, Following};
+use super::following::Following;
 use crate::parts::{Fence, PlanSummary, Work};
 pub use batches::{AllBatches, BatchCounts, Batches};
+pub use earlier::{EarlierRun, StageResults};
 pub use kind::{RoundTrigger, RunKind};
 pub(crate) use target::settled_guests;
 pub use target::{

@@ -15,6 +15,7 @@ use anyhow::{Result, bail};
 use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_model::ids::TableName;
+use skein_model::problem::Code;
 use skein_policy::{Policy, UnusedMask};
 use skein_protocol::api::{Action, MigrationRow};
 
@@ -318,7 +319,7 @@ impl CopyJob<'_> {
 }
 
 /// Ends what an earlier command left open. Its rollbacks finish, so that each table is either published or not. Its rounds that are
-/// stopped or wait for an approval are discarded: the source may have changed since. A first load that waits is paused, so that
+/// stopped or wait for an approval are discarded, or planned again if they can keep batches: the source may have changed since. A first load that waits is paused, so that
 /// [`copy`] retries it.
 fn settle_earlier_work(client: &Client, policy: &Policy) -> Result<()> {
     let mut rows = selected(client, policy)?;
@@ -330,10 +331,16 @@ fn settle_earlier_work(client: &Client, policy: &Policy) -> Result<()> {
     loads.retain(|row| row.question.is_some());
     act(client, Action::Pause, &loads)?;
     rows.retain(|row| matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
-    let refused = refused_ids(&act(client, Action::Cancel, &rows)?);
+    let (continued, discarded): (Vec<_>, Vec<_>) = rows.iter().cloned().partition(is_stopped_by_service);
+    let mut refused = refused_ids(&act(client, Action::Cancel, &discarded)?);
+    refused.extend(refused_ids(&act(client, Action::Retry, &continued)?));
     // A round whose commit may have been applied cannot be discarded. If it cannot go on either, its problem is shown at the end.
     rows.retain(|row| refused.contains(&row.id));
     act(client, Action::Resume, &rows).map(drop)
+}
+
+fn is_stopped_by_service(row: &MigrationRow) -> bool {
+    matches!(row.problem, Some(Code::AttemptsExhausted | Code::Io | Code::CatalogUnavailable | Code::DiskFull))
 }
 
 struct Copied {
@@ -363,8 +370,10 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
         rows.iter().filter(|row| row.phase.is_stopped() && stopped.contains(&row.id)).cloned().collect();
     let rolled_back = rows.iter().filter(|row| row.phase == Phase::RolledBack).cloned().collect();
     retried.extend(if job.arguments.anew { rolled_back } else { anew::rolled_back_by_copy(client, rolled_back)? });
-    // One that cannot be retried keeps its problem, which is shown at the end.
-    act(client, Action::Retry, &retried)?;
+    let refused = refused_ids(&act(client, Action::Retry, &retried)?);
+    // A table whose commit may have been applied cannot be retried. Any other problem is shown again at the end.
+    retried.retain(|row| refused.contains(&row.id) && is_stopped_by_service(row));
+    act(client, Action::Resume, &retried)?;
     let earlier: Vec<_> = before.into_iter().filter(is_published).collect();
     let earlier_ids: BTreeSet<_> = ids(&earlier);
     rows.retain(|row| !earlier_ids.contains(&row.id));

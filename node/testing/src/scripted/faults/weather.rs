@@ -9,7 +9,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 use skein_model::data_plane::{Failure, Service};
 use skein_model::ids::TableName;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 
 use super::fault::{Call, Effect};
 
@@ -25,7 +25,7 @@ const MILLE: u64 = 1000;
 pub enum Weather {
     /// The object store takes long.
     StoreSlow,
-    /// The object store says "slow down", and is fine again.
+    /// The object store says "slow down", refuses the keys or fails, and is fine again.
     StoreThrottles,
     /// The store is full after some of a batch's files. That is an outage.
     StoreHalfWay,
@@ -199,7 +199,15 @@ impl Weather {
             Self::StoreSlow | Self::SourceSlow | Self::CatalogSlow | Self::SparkSlow => {
                 Effect::Slow(up_to(SLOWEST, random))
             }
-            Self::StoreThrottles | Self::SourceUnreadable | Self::StagingThrottles => Effect::Fail(busy(Code::Io)),
+            Self::StoreThrottles => {
+                let of_kind = |kind| Failure::transient(problem(Code::Io, self).with_kind(kind));
+                Effect::Fail(match random.next_u64() % 6 {
+                    0 => of_kind(ProblemKind::CredentialsRefused),
+                    1 => of_kind(ProblemKind::Throttled).outage_of(Service::Target),
+                    _ => busy(Code::Io),
+                })
+            }
+            Self::SourceUnreadable | Self::StagingThrottles => Effect::Fail(busy(Code::Io)),
             Self::StoreHalfWay => Effect::HalfWay(busy(Code::DiskFull).outage_of(Service::Target)),
             Self::StoreAnswerLost => Effect::FailAfter(unknown(Code::Io)),
             Self::ReadBackDiffers => Effect::Misread,
