@@ -15,6 +15,8 @@ pub struct EngineSettings {
     pub batch_rows: usize,
     /// The node's `slots`. The last batches of a stage use the idle ones for threads.
     pub slots: usize,
+    /// The node's `smallTables`: so many batches run beside the slots.
+    pub small_tables: usize,
     /// The node's `batchMemory`, for inspections. A batch gets its own limit with its request.
     pub batch_memory_bytes: u64,
     /// A folder in which an engine and its workers count their calls to name nodes; without one each counts alone.
@@ -30,6 +32,7 @@ impl Default for EngineSettings {
         Self {
             batch_rows: BATCH_ROWS,
             slots: 1,
+            small_tables: 0,
             batch_memory_bytes: 256 << 20,
             shared_folder: None,
             masking_keys: MaskingKeys::new(),

@@ -19,6 +19,7 @@ fn engine(config: &Config) -> anyhow::Result<Engine> {
         shared_folder: Some(config.data_dir.clone().into()),
         masking_keys,
         slots: config.slots,
+        small_tables: config.small_tables,
         batch_memory_bytes: config.batch_memory_bytes,
         batch_read_rates: config.batch_read_rates.clone(),
         ..EngineSettings::default()

@@ -9,6 +9,7 @@
 
 mod death;
 pub(crate) mod frame;
+mod lane;
 pub(crate) mod limits;
 pub(crate) mod message;
 mod pool;

@@ -1,6 +1,5 @@
-//! The workers of an engine: as many as there is work at once, kept warm for a while.
-//!
-//! In: inspections and batches. Out: their outcomes, and what they counted. Holds: idle workers.
+//! The workers of an engine, which are kept warm for a while. Inspections and batches each have a limit of their own, so neither
+//! waits behind the other.
 //!
 //! Each call has a worker for itself, so a death is the end of one call. A caller that goes away takes its worker with
 //! it; the files that it was writing are in no result, and are collected like those of any attempt that ended.
@@ -25,6 +24,7 @@ use skein_model::problem::Code;
 use tokio::time::Instant;
 
 use super::frame;
+use super::lane::Lane;
 use super::limits::LIMIT_OF_INSPECTION;
 use super::message::{Answer, BatchOrder, Done, Order, SmallerRetry};
 use super::process::WorkerProcess;
@@ -35,6 +35,10 @@ use crate::settings::EngineSettings;
 const IDLE: Duration = Duration::from_secs(30);
 /// A worker that holds more than this after its work is let go: memory in pieces would count against its next order's limit.
 const MAX_HELD_BYTES: u64 = 768 << 20;
+/// Inspections and trials of one source at once. They mostly wait for it.
+const INSPECTIONS_PER_SLOT: usize = 4;
+/// Further workers in each lane, for other sources.
+const SPARE_PER_SLOT: usize = 2;
 /// The tries that follow when an order runs out of memory.
 const RETRIES: [SmallerRetry; 3] = [
     SmallerRetry { rows: 256, first_file: 100_000_000 },
@@ -51,6 +55,8 @@ pub(crate) struct Workers {
     /// Every worker's first order.
     begin: Vec<u8>,
     idle: Mutex<Idle>,
+    inspections: Lane,
+    batches: Lane,
 }
 
 #[derive(Debug, Default)]
@@ -64,8 +70,11 @@ struct Idle {
 impl Workers {
     /// Workers that run `program` and know `connections`. None is started yet.
     pub(crate) fn new(program: WorkerProgram, connections: &Connections, settings: EngineSettings) -> io::Result<Self> {
+        let spare = SPARE_PER_SLOT * settings.slots;
+        let inspections = Lane::new(connections, INSPECTIONS_PER_SLOT * settings.slots, spare);
+        let batches = Lane::new(connections, settings.slots + settings.small_tables, spare);
         let begin = frame::encode(&Order::Begin { connections: Cow::Borrowed(connections), settings })?;
-        Ok(Self { program, begin, idle: Mutex::default() })
+        Ok(Self { program, begin, idle: Mutex::default(), inspections, batches })
     }
 
     /// Looks at a table in a worker.
@@ -76,6 +85,7 @@ impl Workers {
         target: TargetState,
         part: (skein_model::round::PartitionScope, skein_model::source::ReadOptions),
     ) -> (Result<Inspection, Failure>, EngineMetrics) {
+        let _place = self.inspections.enter(&connection).await;
         let order =
             Order::Inspect { connection, dataset: dataset.clone(), target, part, limit_bytes: LIMIT_OF_INSPECTION };
         let (outcome, moved) = self.work(&dataset, &order, None, LIMIT_OF_INSPECTION).await;
@@ -93,6 +103,7 @@ impl Workers {
         vended: Vec<(String, Vended)>,
         has_tables: bool,
     ) -> (Result<BatchResult, Failure>, EngineMetrics) {
+        let _place = self.batches.enter(&request.plan.source.connection).await;
         let (outcome, moved) = self.work_on(request, vended, |order| Order::RunBatch { order, has_tables }).await;
         let result = outcome.and_then(|answer| match answer {
             Answer::Batch(result) => Ok(*result),
@@ -109,6 +120,7 @@ impl Workers {
         vended: Vec<(String, Vended)>,
         has_tables: bool,
     ) -> Result<CheckResult, Failure> {
+        let _place = self.batches.enter(&request.plan.source.connection).await;
         match self.work_on(request, vended, |order| Order::Check { order, task, has_tables }).await.0? {
             Answer::Check(result) => Ok(*result),
             _ => Err(internal("running a check batch", "the worker answered another question")),
@@ -122,6 +134,7 @@ impl Workers {
         trial: Trial,
         vended: Vec<(String, Vended)>,
     ) -> Result<TrialResult, Failure> {
+        let _place = self.inspections.enter(&request.plan.source.connection).await;
         match self.work_on(request, vended, |order| Order::Try(order, trial)).await.0? {
             Answer::Trial(result) => Ok(*result),
             _ => Err(internal("trying the rules", "the worker answered another question")),
