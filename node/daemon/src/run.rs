@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use skein_model::data_plane::DataPlane;
 use skein_node::{Node, NodeError, founding};
 use skein_node_cluster::env::Env;
@@ -30,6 +31,8 @@ const LAST_WORK: Duration = Duration::from_secs(5);
 
 /// A command that has its own node, such as `skein copy`, must end. So that node gives up on an outage after this time.
 const COMMAND_PATIENCE_MILLIS: u64 = 90_000;
+/// macOS reports no hard limit of open files, but refuses a soft limit above this.
+const MACOS_OPEN_FILES: u64 = 10_240;
 
 /// Runs a node as the arguments say.
 pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
@@ -59,6 +62,11 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     start_log(&arguments.log, traces.as_ref(), Some(&kept))?;
     if let Err(error) = arenas_limited {
         tracing::warn!(%error, "the node may keep more memory than it needs; set MALLOC_ARENA_MAX to the number of cores");
+    }
+    // Each client takes a file descriptor, and the usual soft limit of 1,024 would leave none for the tables.
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum.or(Some(MACOS_OPEN_FILES)), maximum }) {
+        tracing::warn!(%error, "the limit of open files cannot be raised; set it with `ulimit -n`");
     }
     skein_allocator::keep_releasing().context("a thread cannot be started")?;
     for warning in config.warnings() {
