@@ -8,7 +8,7 @@ use std::rc::Rc;
 use skein_decisions::judge;
 use skein_decisions::machine::publishing::{PublishVerdict, publish_verdict};
 use skein_decisions::machine::{Precondition, Step, outcome};
-use skein_decisions::schedule::{Dispatch, Limits, decide};
+use skein_decisions::schedule::{Dispatch, HEAVY_PREPARATIONS_PER_SLOT, Limits, decide};
 use skein_ledger::entry::Fence;
 use skein_ledger::{Answer, Entry, Migration, Phase};
 use skein_model::data_plane::LoadedTable;
@@ -70,7 +70,16 @@ impl Model<'_> {
             return;
         }
         let slots = self.setting.slots.saturating_sub(node.reserved) as usize;
-        let limits = Limits { node: node.id, slots, draining: self.is_draining(index), ..Limits::default() };
+        // The model has only first plans.
+        let preparations = HEAVY_PREPARATIONS_PER_SLOT * slots;
+        let limits = Limits {
+            node: node.id,
+            slots,
+            preparations,
+            heavy_preparations: preparations,
+            draining: self.is_draining(index),
+            ..Limits::default()
+        };
         let decision = decide(&self.state, &node.running, &limits, self.wall_millis(), |_| true);
         let now = self.now;
         let millis = self.wall_millis();

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
-use skein_tests::{World, contents, policy, until};
+use skein_tests::{Options, World, contents, policy, until};
 
 /// Rows of the large table: some seconds of decoding.
 const ROWS: usize = 1_500_000;
@@ -113,4 +113,35 @@ fn workers_end_with_their_node_however_it_ends() {
     node.kill();
     let gone = |pid: &i32| !Path::new(&format!("/proc/{pid}")).exists();
     until("the workers end", || idle.iter().all(gone).then_some(()));
+}
+
+#[test]
+fn many_callers_share_a_limited_number_of_workers() {
+    let world = World::empty();
+    let content = healthy();
+    for number in 0..10 {
+        write(&world, &format!("music.db/t{number}/part-0"), &content);
+    }
+    let node = world.start();
+    let (cli, document) = (&node.cli, policy("music", "music.*", ""));
+    std::thread::scope(|scope| {
+        for _ in 0..12 {
+            scope.spawn(|| cli.run_with(&["plan", "-"], &document).ended_with(2));
+        }
+    });
+    // Idle workers are kept for a while, so these are all that ran at once.
+    let workers = node.workers().len();
+    assert!((1..=8).contains(&workers), "two slots had {workers} workers");
+    node.stop();
+}
+
+#[test]
+fn a_node_raises_its_limit_of_open_files() {
+    let world = World::empty();
+    let launcher = ["sh", "-c", r#"ulimit -Sn 256 && ulimit -Hn 1000 && exec "$@""#, "sh"].map(str::to_owned).to_vec();
+    let node = world.start_with(&Options { launcher, ..Options::default() });
+    let limits = std::fs::read_to_string(format!("/proc/{}/limits", node.pid())).expect("the node runs");
+    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files")).expect("it is listed");
+    assert_eq!(line.split_whitespace().collect::<Vec<_>>(), ["1000", "1000", "files"]);
+    node.stop();
 }

@@ -178,7 +178,9 @@ impl Job {
     async fn run(self, names: Vec<TableName>) {
         let (core, at_millis) = (&self.core, self.core.now());
         let selected = core.ledger.read(|state| connections::migrated(state, &self.rights, &self.connection));
-        let inspections = stream::iter(names).map(|name| self.inspect(name, at_millis)).buffered(core.config.slots);
+        let inspect = |name| core.budget.run_for_caller(&self.connection, self.inspect(name, at_millis));
+        // The estimate uses their durations, which more of them at once would lengthen.
+        let inspections = stream::iter(names).map(inspect).buffered(core.config.slots);
         let counted = inspections.inspect(|_| self.outcome.send_modify(|outcome| outcome.progress.inspected += 1));
         let (mut tables, mut micros): (Vec<AssessedTable>, Vec<u64>) = counted.unzip().await;
         for table in

@@ -187,12 +187,14 @@ impl DispatcherState {
 
     fn limits(&self) -> Limits {
         let guests = usize::try_from(self.core.fleet.guests.taken()).unwrap_or(usize::MAX);
-        let (slots, waiting) = (self.core.config.slots, self.core.waiting.count());
+        let slots = self.core.config.slots;
         Limits {
             node: self.core.node,
-            // What waits for a legacy engine is counted as busy, and is not.
-            slots: (slots + waiting).saturating_sub(guests),
-            slots_without_preparations: waiting.saturating_sub(slots.div_ceil(2)),
+            // A job that has lent its slot is still counted as busy.
+            slots: (slots + self.core.waiting.count()).saturating_sub(guests),
+            small_tables: self.core.config.small_tables,
+            preparations: self.core.budget.size(),
+            heavy_preparations: slots * schedule::HEAVY_PREPARATIONS_PER_SLOT,
             connections: self.core.config.connection_limits.clone(),
             ..Limits::default()
         }

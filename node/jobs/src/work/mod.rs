@@ -31,17 +31,18 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use futures::FutureExt;
 use skein_decisions::machine::outcome;
+use skein_decisions::schedule::is_small;
 use skein_ledger::entry::{Fence, Work};
 use skein_ledger::fold::JobTraffic;
-use skein_ledger::migration::RunKind;
 use skein_ledger::outage::BlockedJob;
-use skein_ledger::{Entry, Migration, Phase, State};
+use skein_ledger::{Entry, Migration, Phase};
 use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::data_plane::traffic::TrafficMeter;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure, LoadedTable, StagedFile};
 use skein_model::hash::Hash256;
-use skein_model::ids::{Attempt, BatchId, NodeId, StageNo};
+use skein_model::ids::{Attempt, BatchId, ConnectionName, NodeId, StageNo};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use tracing::{Instrument, Span, field};
@@ -74,7 +75,11 @@ impl Worker {
     pub(crate) async fn run(self, job: Job) -> Result<End, JobError> {
         let span = self.span(job);
         let began = self.core.monotonic();
-        let work = pin!(self.perform(job).instrument(span.clone()));
+        let work = self.perform(job).instrument(span.clone());
+        let work = pin!(match self.budgeted_connection(job) {
+            Some(connection) => self.core.budget.run(&connection, work).left_future(),
+            None => work.right_future(),
+        });
         let end = match self.runner {
             // The runner counts the time of a lent batch.
             Some(_) => ActivityGauge::metered(self.traffic.clone()).observe(work).await,
@@ -132,11 +137,6 @@ impl Worker {
             return end;
         }
         let since = self.core.monotonic();
-        let (waiting, most) = (&self.core.waiting, self.core.config.small_tables);
-        let _beside_slots = self.is_small(job).then(|| match job {
-            Job::Batch(_) => waiting.enter_batch(most, &self.core),
-            _ => waiting.enter(most, &self.core),
-        });
         // A publication that has its intent reads nothing, and must be finished or rolled back.
         let end = match (job, self.check_access()) {
             (Job::Prepare, Err(failure)) => self.failed(Work::Prepare, &failure).await,
@@ -159,19 +159,22 @@ impl Worker {
         end
     }
 
-    /// Whether a job takes a slot although it has little to compute. One that asks a witness gives its slot up by itself.
-    fn is_small(&self, job: Job) -> bool {
-        const SMALL_BYTES: u64 = 4 << 20;
-        let (core, context) = (&self.core, &self.context);
-        let is_small = |state: &State| {
-            let migration = state.migration(context.id)?;
-            Some(
-                migration.first_copy_bytes()? <= SMALL_BYTES
-                    && core.policy_of(migration, state)?.spec.validate.witness.is_none(),
-            )
-        };
-        let may_be_small = job != Job::Prepare && self.runner.is_none() && context.kind == RunKind::First;
-        core.config.small_tables > 0 && may_be_small && core.ledger.read(is_small).unwrap_or(false)
+    /// The connection whose budget the job draws from. `None` if its slot limits it, or another node runs it.
+    fn budgeted_connection(&self, job: Job) -> Option<ConnectionName> {
+        self.core.ledger.read(|state| {
+            let migration = state.migration(self.context.id)?;
+            let source = &state.version_of(migration)?.source_connection;
+            let is_beside_slots =
+                self.core.config.small_tables > 0 && self.runner.is_none() && is_small(state, migration);
+            match job {
+                Job::Prepare => Some(source.clone()),
+                _ if !is_beside_slots => None,
+                Job::Batch(_) | Job::Validate => Some(source.clone()),
+                Job::Publish | Job::Withdraw | Job::ReleaseTombstone | Job::Collect => {
+                    Some(migration.target_connection.clone())
+                }
+            }
+        })
     }
 
     /// Refuses work that the connections' rules no longer allow the policy's team.

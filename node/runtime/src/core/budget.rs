@@ -36,7 +36,7 @@ pub struct Budget {
 struct ConnectionBudget {
     /// One for each table that is in a call of the data plane.
     permits: Arc<Semaphore>,
-    /// One for each table that the API works on. However many callers there are, no more of them queue ahead of a job.
+    /// One for each table that the API works on. There are fewer than permits, so callers never hold all of those.
     callers: Arc<Semaphore>,
 }
 
@@ -75,15 +75,16 @@ impl Budget {
         let work = self.run(connection, work);
         async move {
             // Work that waited for a second place could wait for ever.
-            let is_admitted = ACCOUNT.try_with(|_| ()).is_ok();
-            let _place = if is_admitted { None } else { Some(callers.acquire_owned().await) };
+            let _place = if is_budgeted() { None } else { Some(callers.acquire_owned().await) };
             work.await
         }
     }
 
     fn of(&self, connection: &ConnectionName) -> ConnectionBudget {
-        let semaphore = || Arc::new(Semaphore::new(self.size));
-        let new = || ConnectionBudget { permits: semaphore(), callers: semaphore() };
+        let new = || ConnectionBudget {
+            permits: Arc::new(Semaphore::new(self.size)),
+            callers: Arc::new(Semaphore::new(self.size * 3 / 4)),
+        };
         self.connections.lock().entry(connection.clone()).or_insert_with(new).clone()
     }
 }
@@ -99,6 +100,10 @@ impl Account {
     }
 }
 
+fn is_budgeted() -> bool {
+    ACCOUNT.try_with(|_| ()).is_ok()
+}
+
 /// Waits for the current work's permit, which is held until the result is dropped. Work outside of a budget needs none.
 pub(super) async fn permit() -> Option<Shared<PermitRequest>> {
     let request = ACCOUNT.try_with(Account::request).ok()?;
@@ -106,52 +111,114 @@ pub(super) async fn permit() -> Option<Shared<PermitRequest>> {
     Some(request)
 }
 
-/// How much of it there is on this node.
+/// Counts the jobs that have lent their slots while they wait for a witness or for another node.
 #[derive(Debug, Default)]
-pub struct Waiting {
-    all: AtomicUsize,
-    /// Those of them that hold a worker process.
-    batches: AtomicUsize,
-}
+pub struct Waiting(AtomicUsize);
 
-/// One piece of it, until this is dropped.
-pub struct OneWaits<'a> {
-    core: &'a Core,
-    is_batch: bool,
+/// One such job, until this is dropped.
+pub struct LentSlot<'a> {
+    waiting: &'a Waiting,
+    slots: usize,
 }
 
 impl Waiting {
-    /// Pieces of work that wait.
+    /// The slots that are lent.
     pub fn count(&self) -> usize {
-        self.all.load(Ordering::Acquire)
+        self.0.load(Ordering::Acquire)
     }
 
-    /// One more waits from now on, unless `most` do already. Whoever hands out work hears of the slot.
-    pub fn enter<'a>(&self, most: usize, core: &'a Core) -> Option<OneWaits<'a>> {
-        count_one(&self.all, most)?;
+    /// Lends the current job's slot, unless `most` are lent already. Work within a budget has no slot to lend.
+    pub fn enter(&self, most: usize, core: &Core) -> Option<LentSlot<'_>> {
+        let slots = usize::from(!is_budgeted());
+        let add = |count| (count < most).then_some(count + slots);
+        self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, add).ok()?;
         core.supervisor().wake();
-        Some(OneWaits { core, is_batch: false })
-    }
-
-    /// The same for a batch. Only half of `most` may be batches, because each takes the memory of a process.
-    pub fn enter_batch<'a>(&self, most: usize, core: &'a Core) -> Option<OneWaits<'a>> {
-        count_one(&self.batches, most.div_ceil(2))?;
-        let mut entered = self.enter(most, core);
-        match &mut entered {
-            Some(entered) => entered.is_batch = true,
-            None => _ = self.batches.fetch_sub(1, Ordering::AcqRel),
-        }
-        entered
+        Some(LentSlot { waiting: self, slots })
     }
 }
 
-fn count_one(count: &AtomicUsize, most: usize) -> Option<usize> {
-    count.fetch_update(Ordering::AcqRel, Ordering::Acquire, |count| (count < most).then_some(count + 1)).ok()
-}
-
-impl Drop for OneWaits<'_> {
+impl Drop for LentSlot<'_> {
     fn drop(&mut self) {
-        self.core.waiting.all.fetch_sub(1, Ordering::AcqRel);
-        self.core.waiting.batches.fetch_sub(usize::from(self.is_batch), Ordering::AcqRel);
+        self.waiting.0.fetch_sub(self.slots, Ordering::AcqRel);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use futures::future::{join, join_all, pending};
+    use tokio::time::{Instant, sleep};
+
+    use super::*;
+    use crate::task::Task;
+
+    async fn call(seconds: u64) {
+        let _permit = permit().await;
+        sleep(Duration::from_secs(seconds)).await;
+    }
+
+    async fn seconds_of(work: impl Future) -> u64 {
+        let began = Instant::now();
+        work.await;
+        began.elapsed().as_secs()
+    }
+
+    /// Starts the work, and lets it take its permits.
+    async fn start_all<F: Future<Output = ()> + Send + 'static>(count: usize, work: impl Fn() -> F) -> Vec<Task> {
+        let tasks = (0..count).map(|_| Task::start(work())).collect();
+        sleep(Duration::from_millis(1)).await;
+        tasks
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_serves_32_tables_at_once_with_all_calls_of_each() {
+        let budget = Budget::new(1);
+        let tables = (0..96).map(|_| budget.run(&"a".into(), join(call(1), call(1))));
+        assert_eq!(seconds_of(join_all(tables)).await, 3);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stalled_connection_holds_up_no_other() {
+        let budget = Budget::new(1);
+        let _stalled = start_all(100, || budget.run(&"a".into(), call(1_000))).await;
+        assert_eq!(seconds_of(budget.run(&"b".into(), call(1))).await, 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn work_holds_no_permit_between_its_calls() {
+        let budget = Budget::new(1);
+        let _waiting = start_all(SIZE, || budget.run(&"a".into(), call(0).then(|()| pending::<()>()))).await;
+        assert_eq!(seconds_of(budget.run(&"a".into(), call(1))).await, 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn any_number_of_callers_leaves_room_for_jobs() {
+        let budget = Budget::new(1);
+        let _callers = start_all(200, || budget.run_for_caller(&"a".into(), call(1_000))).await;
+        assert_eq!(seconds_of(budget.run(&"a".into(), call(1))).await, 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_caller_gets_the_next_permit_of_busy_jobs() {
+        let budget = Budget::new(1);
+        let busy = || async {
+            for _ in 0..1_000 {
+                call(10).await;
+            }
+        };
+        let _jobs = start_all(SIZE, || budget.run(&"a".into(), busy())).await;
+        assert_eq!(seconds_of(budget.run_for_caller(&"a".into(), call(1))).await, 10);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn nested_work_of_callers_waits_for_no_second_place() {
+        let budget = Budget::new(1);
+        let nested = || async {
+            call(1).await;
+            budget.run_for_caller(&"a".into(), call(1)).await;
+        };
+        let tables = (0..48).map(|_| budget.run_for_caller(&"a".into(), nested()));
+        assert_eq!(seconds_of(join_all(tables)).await, 4);
     }
 }

@@ -102,7 +102,7 @@ pub struct Core {
     pub(crate) inventory: inventory_cache::InventoryCache,
     /// Limits the work that mostly waits for a connection.
     pub budget: Budget,
-    /// Work that takes no slot at the moment.
+    /// The jobs that have lent their slots.
     pub waiting: Waiting,
     /// Measures how the slots spend their time.
     pub slot_meter: membership::slot_times::SlotMeter,

@@ -34,7 +34,6 @@ use tokio::time::timeout;
 use super::inputs::FEW_FILES;
 use crate::core::{Core, DocumentError};
 
-const TABLES_AT_ONCE: usize = 8;
 /// Half the time that the API has for an answer. The result counts the tables that were not reached.
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 
@@ -65,11 +64,12 @@ async fn search_tables(
 ) -> Result<(), Problem> {
     for sampled_files in [Some(FEW_FILES), None] {
         let mut undescribed = Vec::new();
-        for part in tables.chunks(TABLES_AT_ONCE) {
+        for part in tables.chunks(core.budget.size()) {
             let mut inspections = Vec::new();
             for table in part {
                 if search.needs(table) {
-                    inspections.push(inspect(core, policy, table, sampled_files));
+                    let inspection = inspect(core, policy, table, sampled_files);
+                    inspections.push(core.budget.run_for_caller(&policy.spec.source.connection, inspection));
                 }
             }
             for inspection in join_all(inspections).await {

@@ -71,7 +71,7 @@ impl<'a> Line<'a> {
 
 impl<'a> Round<'a> {
     pub(super) fn hand_out_batches(&mut self) {
-        if self.free == 0 {
+        if self.free + self.beside == 0 {
             return;
         }
         let mut lines = self.lines();
@@ -80,7 +80,7 @@ impl<'a> Round<'a> {
         }
         let mut usage = Usage::of(self.state, self.running);
         let mut taken = Taken::default();
-        while self.free > 0 {
+        while self.free + self.beside > 0 {
             lines.retain(|line| line.has_room(&usage, &taken, self.limits));
             let patient = turns::is_for_the_patient(self.decision.turns.batches);
             let patient = if patient { self.patient_batch(&lines, &taken) } else { None };
@@ -99,7 +99,7 @@ impl<'a> Round<'a> {
             taken.begun.extend(record.map(|record| record.policy.source_connection.clone()));
             taken.begun.extend(record.map(|record| record.policy.target_connection.clone()));
         }
-        self.free -= 1;
+        self.take_place(migration);
         self.decision.turns.batches += 1;
         self.decision.dispatches.push(Dispatch::Batch(migration.id, batch));
     }
@@ -123,11 +123,13 @@ impl<'a> Round<'a> {
         lines
     }
 
-    /// Takes the first of the heads.
+    /// Takes the first of the heads that have a place. A policy's small tables do not overtake its large ones.
     fn first(&mut self, lines: &mut [Line<'a>], usage: &Usage<'_>, taken: &Taken) -> Option<(&'a Migration, BatchId)> {
         let mut best: Option<(Rank, &'a Migration, BatchId)> = None;
         for line in lines {
-            let Some((migration, batch)) = self.peek(line, taken) else { continue };
+            let Some((migration, batch)) = self.peek(line, taken).filter(|(head, _)| self.has_place(head)) else {
+                continue;
+            };
             let begun = line.phase == Phase::Execution || taken.migrations.contains(&migration.id);
             let (team, seconds) = (usage.of_team(line.team()), Reverse(planned_seconds(migration)));
             let urgent =
@@ -187,7 +189,7 @@ impl<'a> Round<'a> {
             Phase::Execution => line.group.by_age().filter(rests).min_by_key(|one| key(one)),
             _ => line.group.by_age().filter(|one| !line.only_rounds || one.round().is_some()).find(rests),
         });
-        let oldest = oldest.min_by_key(|one| key(one))?;
+        let oldest = oldest.filter(|one| self.has_place(one)).min_by_key(|one| key(one))?;
         let (since, _) = key(oldest);
         turns::is_patient(since, self.now).then(|| batch(oldest).map(|batch| (oldest, batch))).flatten()
     }

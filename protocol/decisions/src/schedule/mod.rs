@@ -10,6 +10,7 @@ pub(crate) mod backlog;
 mod hand_out;
 mod limits;
 mod prepare;
+mod size;
 pub mod timetable;
 mod turns;
 pub(crate) mod usage;
@@ -24,13 +25,12 @@ use crate::machine::{self, Step};
 pub(crate) use after::Waits;
 pub use after::waits_for;
 pub use limits::{BatchLimit, BatchLimits};
+pub use size::is_small;
 pub use skein_ledger::state::{cycle, cycle_with};
 pub use turns::{BYPASS, PATIENCE_MILLIS, Turns};
 
-/// Preparations that one node runs at once, for each slot: they are short and mostly wait for the disk.
-pub const PREPARATIONS_PER_SLOT: usize = 3;
-/// Those of them that may read from the same connection: one that answers slowly does not keep the tables of others from being planned.
-pub const PREPARATIONS_OF_A_CONNECTION: usize = 2;
+/// Preparations of large tables, and first plans, that may read from one connection at once, for each slot.
+pub const HEAVY_PREPARATIONS_PER_SLOT: usize = 2;
 
 /// Publications and withdrawals that a node runs beyond its slots, for each slot. They ask a catalog and move no data, so they need not wait
 /// for a slot; without this, batches whose store does not answer keep every other table from being published or taken back.
@@ -43,8 +43,12 @@ pub struct Limits {
     pub node: NodeId,
     /// Batches and final work.
     pub slots: usize,
-    /// Those of the slots that bring no preparations with them. Each preparation takes a process.
-    pub slots_without_preparations: usize,
+    /// Batches and final work of [small](is_small) tables that run beside the slots.
+    pub small_tables: usize,
+    /// Preparations that read from one connection.
+    pub preparations: usize,
+    /// Those of them that may read or hold many bytes.
+    pub heavy_preparations: usize,
     /// The node is being left: it ends what stands between an intent and its publication, and begins nothing else.
     pub draining: bool,
     /// Most batches at once over the whole fleet that read from, or write to, a connection.
@@ -54,12 +58,6 @@ pub struct Limits {
     pub begin: BTreeMap<ConnectionName, u32>,
     /// Most batches that failed before and may begin again now, where retries are rationed.
     pub retries: Option<u32>,
-}
-
-impl Limits {
-    fn preparing_slots(&self) -> usize {
-        self.slots.saturating_sub(self.slots_without_preparations)
-    }
 }
 
 /// What runs at the moment and is not visible in the ledger: work that is not a batch.
@@ -80,7 +78,7 @@ pub struct Running {
 }
 
 impl Running {
-    /// Slots that are taken.
+    /// Jobs that take a slot, or a place for small tables.
     #[must_use]
     pub fn busy(&self) -> usize {
         self.batches.len() + self.finishing.len() + self.borrowed.len()
@@ -118,7 +116,7 @@ pub struct Decision {
 
 /// Decides what a node begins now. `owns` tells which of its migrations it may touch.
 ///
-/// With every slot taken it looks at nothing but catalogs' work: whatever ends then asks again. So [`Decision::wake_at`] speaks only of what
+/// It looks only at the kinds of work for which there is room: whatever ends then asks again. So [`Decision::wake_at`] speaks only of what
 /// was looked at. It costs what is handed out times the number of policies, and not what there is.
 pub fn decide(
     state: &State,
@@ -155,9 +153,10 @@ struct Round<'a> {
     free: usize,
     /// Room beyond the slots, for what only asks a catalog.
     beyond: usize,
-    preparations: usize,
+    /// Free places for small tables.
+    beside: usize,
     /// Preparations that run, by the connection that they read from.
-    preparing: BTreeMap<&'a ConnectionName, usize>,
+    preparing: BTreeMap<Option<&'a ConnectionName>, prepare::PreparationCount>,
     waits: Waits<'a>,
     decision: Decision,
 }
@@ -170,7 +169,10 @@ impl<'a> Round<'a> {
         now: u64,
         owns: &'a dyn Fn(&Migration) -> bool,
     ) -> Self {
-        let most = limits.preparing_slots() * PREPARATIONS_PER_SLOT;
+        let jobs = running.batches.iter().map(|(id, _)| id).chain(&running.finishing);
+        let small = jobs.filter_map(|id| state.migration(*id)).filter(|migration| is_small(state, migration));
+        let small = small.take(limits.small_tables).count();
+        let busy = running.busy() - small;
         let beyond = limits.slots * CATALOG_CALLS_PER_SLOT;
         Self {
             state,
@@ -178,9 +180,9 @@ impl<'a> Round<'a> {
             limits,
             now,
             owns,
-            free: limits.slots.saturating_sub(running.busy()),
-            beyond: (limits.slots + beyond).saturating_sub(running.busy()).min(beyond),
-            preparations: most.saturating_sub(running.preparing.len()),
+            free: limits.slots.saturating_sub(busy),
+            beyond: (limits.slots + beyond).saturating_sub(busy).min(beyond),
+            beside: limits.small_tables - small,
             preparing: BTreeMap::new(),
             waits: Waits::new(state),
             decision: Decision { turns: running.turns, ..Decision::default() },
@@ -192,22 +194,41 @@ impl<'a> Round<'a> {
         self.decision.wake_at = Some(earliest);
     }
 
+    fn fits_beside(&self, migration: &Migration) -> bool {
+        self.beside > 0 && is_small(self.state, migration)
+    }
+
+    /// Whether there is a slot, or a place beside the slots, for a job of the migration.
+    fn has_place(&self, migration: &Migration) -> bool {
+        self.free > 0 || self.fits_beside(migration)
+    }
+
+    fn take_place(&mut self, migration: &Migration) {
+        if self.fits_beside(migration) {
+            self.beside -= 1;
+        } else if self.free > 0 {
+            self.free -= 1;
+        } else {
+            self.beyond -= 1;
+        }
+    }
+
     fn finishing(&mut self, phase: Phase) {
         let (state, owns) = (self.state, self.owns);
         let asks_catalog = matches!(phase, Phase::RollingBack | Phase::Commit);
         for migration in state.due_of(self.limits.node, phase).filter(|migration| owns(migration)) {
-            if self.free == 0 && !(asks_catalog && self.beyond > 0) {
+            let fits_beyond = asks_catalog && self.beyond > 0;
+            if self.free + self.beside == 0 && !fits_beyond {
                 return;
             }
-            if self.running.finishing.contains(&migration.id) {
+            if self.running.finishing.contains(&migration.id) || !(fits_beyond || self.has_place(migration)) {
                 continue;
             }
             match machine::next(migration, self.now) {
                 Step::Wait => {}
                 Step::WaitUntil(time) => self.wait(time),
                 step => {
-                    let room = if self.free > 0 { &mut self.free } else { &mut self.beyond };
-                    *room -= 1;
+                    self.take_place(migration);
                     self.decision.dispatches.push(Dispatch::Work(migration.id, step));
                 }
             }

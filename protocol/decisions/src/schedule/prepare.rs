@@ -5,10 +5,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use skein_ledger::migration::{Migration, Phase};
-use skein_model::ids::{ConnectionName, MigrationId, PolicyName};
+use skein_model::ids::{ConnectionName, MigrationId};
 
 use super::backlog::{Group, groups};
-use super::{Dispatch, PREPARATIONS_OF_A_CONNECTION, Round, turns};
+use super::size::has_heavy_preparation;
+use super::{Dispatch, Round, turns};
 use crate::machine::{self, Step};
 
 /// The queue of one policy.
@@ -17,69 +18,74 @@ struct Line<'a> {
     rest: Box<dyn Iterator<Item = &'a Migration> + 'a>,
     head: Option<&'a Migration>,
     team: &'a str,
-    /// What its tables are read from; none without a record of the policy.
-    source: Option<&'a ConnectionName>,
     waits: bool,
+}
+
+/// The preparations that read from one connection.
+#[derive(Default, Clone, Copy)]
+pub(super) struct PreparationCount {
+    all: usize,
+    heavy: usize,
 }
 
 impl<'a> Round<'a> {
     pub(super) fn count_preparations(&mut self) {
         for migration in self.running.preparing.iter().filter_map(|id| self.state.migration(*id)) {
-            self.count(self.source(&migration.policy));
+            self.count(migration);
         }
     }
 
-    fn source(&self, policy: &PolicyName) -> Option<&'a ConnectionName> {
-        self.state.policies().get(policy).map(|record| &record.policy.source_connection)
+    /// `None` without a record of the policy.
+    fn source(&self, migration: &Migration) -> Option<&'a ConnectionName> {
+        self.state.record_of(migration).map(|record| &record.policy.source_connection)
     }
 
-    fn count(&mut self, source: Option<&'a ConnectionName>) {
-        source.into_iter().for_each(|source| *self.preparing.entry(source).or_default() += 1);
+    fn count(&mut self, migration: &Migration) {
+        let source = self.source(migration);
+        let count = self.preparing.entry(source).or_default();
+        count.all += 1;
+        count.heavy += usize::from(has_heavy_preparation(migration));
     }
 
-    /// Whether a connection may be read from by one more preparation.
-    fn has_room(&self, source: Option<&ConnectionName>) -> bool {
-        let most = self.limits.preparing_slots() * PREPARATIONS_OF_A_CONNECTION;
-        source.and_then(|source| self.preparing.get(source)).is_none_or(|count| *count < most)
+    /// Whether the migration's source has room for its preparation.
+    fn has_room(&self, migration: &Migration) -> bool {
+        let count = self.preparing.get(&self.source(migration)).copied().unwrap_or_default();
+        count.all < self.limits.preparations
+            && (count.heavy < self.limits.heavy_preparations || !has_heavy_preparation(migration))
     }
 
     /// Preparations that were recorded as begun and do not run.
     pub(super) fn work_on_preparations(&mut self) {
         let (state, owns) = (self.state, self.owns);
         for migration in state.due_of(self.limits.node, Phase::Preparation).filter(|migration| owns(migration)) {
-            if self.preparations == 0 {
-                return;
-            }
-            let source = self.source(&migration.policy);
-            if self.running.preparing.contains(&migration.id) || !self.has_room(source) {
-                continue;
-            }
             match machine::next(migration, self.now) {
                 Step::WaitUntil(time) => self.wait(time),
-                step => {
-                    self.preparations -= 1;
-                    self.count(source);
+                step if self.has_room(migration) && !self.running.preparing.contains(&migration.id) => {
+                    self.count(migration);
                     self.decision.dispatches.push(Dispatch::Work(migration.id, step));
                 }
+                _ => {}
             }
         }
     }
 
     pub(super) fn start_preparations(&mut self) {
-        if self.preparations == 0 {
-            return;
-        }
         let mut lines = self.queued();
         let mut by_team = self.prepared_by_team();
         let mut chosen: Vec<MigrationId> = Vec::new();
-        while chosen.len() < self.preparations {
-            lines.retain(|line| self.has_room(line.source));
+        loop {
+            for line in &mut lines {
+                while line.head.is_some_and(|head| chosen.contains(&head.id)) {
+                    line.head = line.rest.next();
+                }
+            }
+            lines.retain(|line| line.head.is_some_and(|head| self.has_room(head)));
             let patient = turns::is_for_the_patient(self.decision.turns.preparations);
             let patient = if patient { self.patient_migration(&lines, &chosen) } else { None };
-            let Some(next) = patient.or_else(|| first(&mut lines, &by_team, &chosen)) else { break };
+            let Some(next) = patient.or_else(|| first(&lines, &by_team)) else { break };
             *by_team.entry(self.team(next)).or_default() += 1;
             self.decision.turns.preparations += 1;
-            self.count(self.source(&next.policy));
+            self.count(next);
             chosen.push(next.id);
         }
         if !chosen.is_empty() {
@@ -93,18 +99,19 @@ impl<'a> Round<'a> {
         for group in groups(self.state, self.limits.node, Phase::Queued) {
             let mut rest = group.in_order().filter(move |migration| owns(migration));
             if let Some(head) = rest.next() {
-                let (team, source) = (self.team(head), self.source(group.policy));
+                let team = self.team(head);
                 let waits = self.waits.waits(group.policy);
-                lines.push(Line { group, rest: Box::new(rest), head: Some(head), team, source, waits });
+                lines.push(Line { group, rest: Box::new(rest), head: Some(head), team, waits });
             }
         }
         lines
     }
 
-    fn prepared_by_team(&self) -> BTreeMap<&'a str, u32> {
-        let mut by_team: BTreeMap<&str, u32> = BTreeMap::new();
-        for migration in self.state.due_of(self.limits.node, Phase::Preparation) {
-            *by_team.entry(self.team(migration)).or_default() += 1;
+    fn prepared_by_team(&self) -> BTreeMap<&'a str, u64> {
+        let mut by_team: BTreeMap<&str, u64> = BTreeMap::new();
+        for (policy, queue) in self.state.queues_of(self.limits.node, Phase::Preparation) {
+            let team = self.state.policies().get(policy).map_or("", |record| record.policy.owner.as_str());
+            *by_team.entry(team).or_default() += queue.count();
         }
         by_team
     }
@@ -114,23 +121,19 @@ impl<'a> Round<'a> {
         let oldest = lines.iter().filter(|line| !line.waits).filter_map(|line| {
             line.group.by_age().find(|migration| (self.owns)(migration) && !chosen.contains(&migration.id))
         });
-        let oldest = oldest.min_by_key(|migration| (migration.changed_at, migration.id))?;
+        let oldest = oldest
+            .filter(|migration| self.has_room(migration))
+            .min_by_key(|migration| (migration.changed_at, migration.id))?;
         turns::is_patient(oldest.changed_at, self.now).then_some(oldest)
     }
 }
 
-/// Takes the first of all lines.
-fn first<'a>(lines: &mut [Line<'a>], by_team: &BTreeMap<&str, u32>, chosen: &[MigrationId]) -> Option<&'a Migration> {
-    for line in lines.iter_mut() {
-        while line.head.is_some_and(|head| chosen.contains(&head.id)) {
-            line.head = line.rest.next();
-        }
-    }
-    let open = lines.iter_mut().filter_map(|line| line.head.map(|head| (head, line)));
-    let (head, line) = open.min_by_key(|(head, line)| {
+/// The first of the lines' heads.
+fn first<'a>(lines: &[Line<'a>], by_team: &BTreeMap<&str, u64>) -> Option<&'a Migration> {
+    let heads = lines.iter().filter_map(|line| line.head.map(|head| (head, line)));
+    let (head, _) = heads.min_by_key(|(head, line)| {
         let team = by_team.get(line.team).copied().unwrap_or_default();
         (line.waits, Reverse(head.priority), team, head.created_at, head.id)
     })?;
-    line.head = line.rest.next();
     Some(head)
 }

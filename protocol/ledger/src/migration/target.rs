@@ -165,10 +165,14 @@ impl Migration {
         (self.is_change() || !guests.is_empty()).then_some(warning)
     }
 
-    /// The bytes that its first copy reads. They are unknown for a guest, which also reads the table.
+    /// The table's size: the most that its first copy has read, its present run reads, or its data files have. It is unknown before
+    /// the first plan, and for a guest or a comparison, which also read a table of others.
     #[must_use]
-    pub fn first_copy_bytes(&self) -> Option<u64> {
-        if self.is_change() { None } else { self.plan.as_ref().map(|plan| plan.bytes) }
+    pub fn known_bytes(&self) -> Option<u64> {
+        let first = self.first_plan().filter(|plan| !plan.is_change && !self.compares)?;
+        let present = self.plan.as_ref().map_or(0, |plan| plan.bytes);
+        let table = self.following.as_ref().and_then(|following| following.table).map_or(0, |table| table.bytes);
+        Some(first.bytes.max(present).max(table))
     }
 
     /// Whether its rollback can have sent a drop. A guest records no tombstone before it drops the table of rejects.

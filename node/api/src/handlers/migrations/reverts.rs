@@ -19,8 +19,6 @@ use super::{Api, ApiError, Caller, named, none};
 use crate::error::JsonResult;
 use crate::request::extract::{Call, JsonBody, reason};
 
-const CHECKED_AT_ONCE: usize = 8;
-
 pub(crate) async fn create(
     Call(api, caller): Call,
     JsonBody(asked): JsonBody<RevertRequest>,
@@ -76,8 +74,10 @@ async fn preview(api: &Api, caller: &Caller, asked: &RevertRequest) -> Result<Re
         let cutovers = state.cutovers_of(&ids).iter().map(|cutover| cutover.number).collect();
         Ok::<_, ApiError>((tables, staying, cutovers, state.allows_split(&ids)))
     })?;
-    let checks = tables.into_iter().map(|table| async move { (Box::pin(loss(api, &table)).await, table) });
-    let mut checked = stream::iter(checks).buffered(CHECKED_AT_ONCE);
+    let checks = tables.into_iter().map(|table| async move {
+        (api.core.budget.run_for_caller(&table.target_connection, loss(api, &table)).await, table)
+    });
+    let mut checked = stream::iter(checks).buffered(api.core.budget.size());
     let (mut tables, mut refused) = (Vec::new(), Vec::new());
     while let Some((loss, Migration { id, dataset, target, .. })) = checked.next().await {
         let loss = loss.unwrap_or_else(|problem| {

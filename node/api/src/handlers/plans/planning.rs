@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use futures::FutureExt;
 use futures::stream::{self, Stream, StreamExt};
 use skein_decisions::round::drift::PublishedTable;
 use skein_ledger::entry::AppliedPolicy;
@@ -22,9 +23,6 @@ use crate::error::ApiError;
 use crate::handlers::policies::{may_apply, select};
 use crate::request::auth::Caller;
 use crate::selecting::named_views;
-
-/// Inspections at once for each slot: they mostly wait for the disk.
-const INSPECTIONS_PER_SLOT: usize = 2;
 
 /// A policy and the datasets that it selects, ready to be planned.
 pub struct Planning {
@@ -116,18 +114,16 @@ impl Planning {
         let generation = self.generation;
         let is_sampled = self.is_sampled;
         let has_pages = self.has_pages;
-        stream::iter(subjects)
-            .map(move |subject| {
-                let core = core.clone();
-                let policy = policy.clone();
-                async move {
-                    let mut planned =
-                        dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, has_pages).await;
-                    dataset::add_questions(&core, &policy, &mut planned).await;
-                    planned
-                }
-            })
-            .buffered(self.inspections_at_once())
+        self.run_all(subjects.into_iter().map(move |subject| {
+            let core = core.clone();
+            let policy = policy.clone();
+            async move {
+                let mut planned =
+                    dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, has_pages).await;
+                dataset::add_questions(&core, &policy, &mut planned).await;
+                planned
+            }
+        }))
     }
 
     /// The readiness of the newly planned `tables`, and of the policy's migrations that stay.
@@ -150,10 +146,9 @@ impl Planning {
         });
         let core = self.core.clone();
         let team = self.policy.metadata.owner.clone();
-        stream::iter(tables)
-            .map(move |(dataset, published)| lag_of(core.clone(), team.clone(), dataset, published))
-            .buffered(self.inspections_at_once())
-            .filter_map(std::future::ready)
+        let lags =
+            tables.into_iter().map(move |(dataset, published)| lag_of(core.clone(), team.clone(), dataset, published));
+        self.run_all(lags).filter_map(std::future::ready)
     }
 
     /// The policy's migrations whose datasets this version of it selects, without those that are left out.
@@ -174,8 +169,21 @@ impl Planning {
         Subject { id, merged, dataset, target, inferred: None }
     }
 
-    fn inspections_at_once(&self) -> usize {
-        (self.core.config.slots * INSPECTIONS_PER_SLOT).max(1)
+    /// Runs the work of each table within the source's budget, and yields the results in order. Each is a task of its own, so a
+    /// client that stops reading holds no permit and no worker. Dropping the stream cancels them.
+    fn run_all<I, F>(&self, tables: I) -> impl Stream<Item = F::Output> + Send + use<I, F>
+    where
+        I: Iterator<Item = F> + Send,
+        F: Future<Output: Send> + Send + 'static,
+    {
+        let core = self.core.clone();
+        let source = self.policy.spec.source.connection.clone();
+        let spawn = move |work: F| {
+            let (task, result) = core.budget.run_for_caller(&source, work).remote_handle();
+            tokio::spawn(task.boxed());
+            result
+        };
+        stream::iter(tables).map(spawn).buffered(self.core.budget.size())
     }
 }
 

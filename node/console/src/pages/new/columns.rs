@@ -13,7 +13,6 @@ use tokio::time::sleep;
 use super::sheet::Sheet;
 
 const MAX_TABLES: usize = 20;
-const INSPECTED_AT_ONCE: usize = 4;
 /// Suggestions are a convenience, so the form does not wait longer for them.
 const MAX_WAIT: Duration = Duration::from_secs(3);
 
@@ -34,9 +33,11 @@ pub(super) async fn of_tables(
     let requests: Vec<InspectRequest> = tables.iter().take(MAX_TABLES).map(request).collect();
     let inspections = stream::iter(requests).map(|request| async move {
         let table = request.dataset.clone();
-        let inspection = api.core.act(|plane| plane.inspect(request)).await.ok()?;
+        let source = request.connection.clone();
+        let inspection =
+            api.core.budget.run_for_caller(&source, api.core.act(|plane| plane.inspect(request))).await.ok()?;
         Some((table, inspection.columns))
     });
-    let found: Vec<_> = inspections.buffer_unordered(INSPECTED_AT_ONCE).take_until(sleep(MAX_WAIT)).collect().await;
+    let found: Vec<_> = inspections.buffer_unordered(MAX_TABLES).take_until(sleep(MAX_WAIT)).collect().await;
     found.into_iter().flatten().collect()
 }

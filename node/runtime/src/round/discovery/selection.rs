@@ -13,8 +13,6 @@ use skein_policy::Policy;
 
 use crate::core::Core;
 
-const LOADED_AT_ONCE: usize = 8;
-
 /// The views that the policy's patterns match, and that its team may read.
 pub async fn views(core: &Core, policy: &Policy) -> Result<SourceViews, Problem> {
     let source = &policy.spec.source;
@@ -53,8 +51,9 @@ pub async fn sources(
         let is_source = known.contains(&table) || !is_output(core, policy, outputs, &table).await?;
         Ok::<_, Failure>(is_source.then_some(table))
     });
+    let judged = judged.map(|work| core.budget.run_for_caller(&policy.spec.source.connection, work));
     let sources: Vec<Option<TableName>> =
-        judged.buffered(LOADED_AT_ONCE).try_collect().await.map_err(|failure| failure.problem)?;
+        judged.buffered(core.budget.size()).try_collect().await.map_err(|failure| failure.problem)?;
     Ok(sources.into_iter().flatten().collect())
 }
 

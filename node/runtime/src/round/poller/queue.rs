@@ -1,6 +1,6 @@
 //! Starts the polls in the order of their due times. A step costs the tables that are due or have changed in the ledger.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use skein_decisions::round::next_slot;
 use skein_ledger::cutover::CutoverStep;
 use skein_ledger::fitness::Fitness;
 use skein_ledger::{ChangeCursor, Migration, Phase, State};
-use skein_model::ids::MigrationId;
+use skein_model::ids::{ConnectionName, MigrationId};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Memory, Poll};
@@ -18,8 +18,6 @@ use crate::core::Core;
 use crate::core::idle::until;
 use skein_decisions::schedule::timetable::Timetable;
 
-/// Polls at once for each slot. They mostly wait for metastores and stores.
-const POLLS_PER_SLOT: usize = 4;
 /// Polls that are due within this time start together.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
 /// Wall clocks jump, and a node's session can begin without an entry.
@@ -28,15 +26,22 @@ const LONGEST_PAUSE_MILLIS: u64 = 60_000;
 const FIRST_POLL_MILLIS: u64 = 60_000;
 /// A table that was published or resumed within this time is polled at once.
 const RECENT_MILLIS: u64 = 10_000;
-/// A poll is put off by this time while the node does not qualify for its table.
-const UNFIT_PAUSE_MILLIS: u64 = 1_000;
+/// A poll is put off by this time while the node may not run it, or its source has no room.
+const DELAY_MILLIS: u64 = 1_000;
+
+/// The polls of one source. Each source has its own budget, so a stalled one holds up no other.
+#[derive(Default)]
+struct SourcePolls {
+    timetable: Timetable,
+    running: BTreeSet<MigrationId>,
+}
 
 /// The tables of this node that are followed, or in the quiet time of a cut-over.
 #[derive(Default)]
 struct PollQueue {
     /// `None` while the table's poll runs.
     memories: BTreeMap<MigrationId, Option<Box<Memory>>>,
-    timetable: Timetable,
+    sources: BTreeMap<ConnectionName, SourcePolls>,
     cursor: ChangeCursor,
     /// The tables whose polls have ended since the last step.
     returned: Vec<MigrationId>,
@@ -45,8 +50,8 @@ struct PollQueue {
 }
 
 impl PollQueue {
-    /// Takes up to `room` polls that are due. Also returns when the next one is.
-    fn due(&mut self, core: &Core, state: &State, room: usize) -> (Vec<(Poll, Box<Memory>)>, u64) {
+    /// Takes the polls that are due, until each source runs `most`. Also returns when the next one is.
+    fn due(&mut self, core: &Core, state: &State, most: usize) -> (Vec<(Poll, Box<Memory>)>, u64) {
         let now = core.now();
         let returned = std::mem::take(&mut self.returned).into_iter().filter_map(|id| state.migration(id));
         for migration in state.migrations().changed_since(&mut self.cursor).into_iter().chain(returned) {
@@ -54,32 +59,38 @@ impl PollQueue {
         }
         let fitness = Fitness::of(state);
         let mut polls = Vec::new();
-        while polls.len() < room
-            && let Some(id) = self.timetable.pop_due(now)
-        {
-            if state.migration(id).is_some_and(|migration| !fitness.may_run(core.node, migration)) {
-                self.timetable.set(id, Some(now + UNFIT_PAUSE_MILLIS));
-                continue;
+        let mut next_at = now + LONGEST_PAUSE_MILLIS;
+        for source in self.sources.values_mut() {
+            while source.running.len() < most
+                && let Some(id) = source.timetable.pop_due(now)
+            {
+                // A table that cannot be polled is scheduled again when it or its policy changes.
+                if state.migration(id).is_some_and(|migration| !fitness.may_run(core.node, migration)) {
+                    source.timetable.set(id, Some(now + DELAY_MILLIS));
+                } else if let Some(poll) = state.migration(id).and_then(|migration| Poll::of(core, state, migration)) {
+                    source.running.insert(id);
+                    polls.push((id, poll));
+                }
             }
-            // A table that cannot be polled is scheduled again when it or its policy changes.
-            if let Some(poll) = state.migration(id).and_then(|migration| Poll::of(core, state, migration)) {
-                polls.extend(self.take(id).map(|memory| (poll, memory)));
+            if let Some((at, _)) = source.timetable.first() {
+                next_at = next_at.min(if at > now { at } else { now + DELAY_MILLIS });
             }
         }
-        let next_at = self.timetable.first().map_or(u64::MAX, |(at, _)| at);
-        (polls, next_at.min(now + LONGEST_PAUSE_MILLIS))
+        (polls.into_iter().filter_map(|(id, poll)| Some((poll, self.take(id)?))).collect(), next_at)
     }
 
     /// Brings a table's place in the queue up to date with the ledger.
     fn schedule(&mut self, core: &Core, state: &State, migration: &Migration, now: u64) {
         let id = migration.id;
+        for source in self.sources.values_mut() {
+            source.timetable.set(id, None);
+        }
         let is_followed = state.follows(migration);
         let quiet_at = quiet_poll_at(state, migration, now);
         if migration.owner != core.node || migration.phase != Phase::Committed || !is_followed && quiet_at.is_none() {
             // A running poll keeps its place, so that no second one starts if the table comes back.
             if self.take(id).is_some() {
                 self.memories.remove(&id);
-                self.timetable.set(id, None);
             }
             return;
         }
@@ -102,7 +113,10 @@ impl PollQueue {
         // The collection after a run takes a moment, and its entry schedules the table again.
         let awaits_collection = migration.round().is_none() && migration.collects();
         let next_at = is_followed.then_some(memory.next_at).into_iter().chain(quiet_at).min();
-        self.timetable.set(id, if awaits_collection { None } else { next_at });
+        if !awaits_collection && let Some(version) = state.version_of(migration) {
+            let source = self.sources.entry(version.source_connection.clone()).or_default();
+            source.timetable.set(id, next_at);
+        }
     }
 
     fn take(&mut self, id: MigrationId) -> Option<Box<Memory>> {
@@ -120,6 +134,9 @@ impl PollQueue {
         self.cached_bytes += memory.cached_bytes();
         self.memories.insert(id, Some(memory));
         self.returned.push(id);
+        for source in self.sources.values_mut() {
+            source.running.remove(&id);
+        }
     }
 }
 
@@ -127,7 +144,8 @@ impl PollQueue {
 async fn run(core: &Core, poll: Poll, memory: Box<Memory>) -> (MigrationId, Box<Memory>) {
     let id = poll.fence.migration;
     let policy = poll.policy.clone();
-    let ended = core.while_qualified(&policy.metadata.name, poll.run(core, memory)).await;
+    let polling = core.budget.run(&policy.spec.source.connection, poll.run(core, memory));
+    let ended = core.while_qualified(&policy.metadata.name, polling).await;
     ended.unwrap_or_else(|| (id, Box::new(Memory { since: core.now(), ..Memory::default() })))
 }
 
@@ -139,18 +157,16 @@ fn may_have_polls(state: &State) -> bool {
 /// Polls for as long as the node runs.
 pub(crate) async fn poll_all(core: Arc<Core>) {
     let (mut tables, mut running, mut changes) = (PollQueue::default(), FuturesUnordered::new(), core.ledger.watch());
-    let most = (core.config.slots * POLLS_PER_SLOT).max(1);
     loop {
         if running.is_empty() && tables.memories.is_empty() {
             until(&core, may_have_polls).await;
         }
         changes.mark_unchanged();
-        let room = if core.may_act() { most - running.len() } else { 0 };
-        let (polls, wake_at) = core.ledger.read(|state| tables.due(&core, state, room));
-        let is_full = polls.len() == room;
+        let most = if core.may_act() { core.budget.size() } else { 0 };
+        let (polls, wake_at) = core.ledger.read(|state| tables.due(&core, state, most));
         running.extend(polls.into_iter().map(|(poll, memory)| run(&core, poll, memory)));
         let earliest = Instant::now() + SHORTEST_PAUSE;
-        let pause = Duration::from_millis(if is_full { 1_000 } else { wake_at.saturating_sub(core.now()) });
+        let pause = Duration::from_millis(wake_at.saturating_sub(core.now()));
         let mut wake = earliest.max(Instant::now() + pause);
         loop {
             tokio::select! {
@@ -159,7 +175,7 @@ pub(crate) async fn poll_all(core: Arc<Core>) {
                     // Changes of the table during its poll have not been acted on.
                     wake = earliest;
                     tables.finished(id, memory, core.config.poll_cache_bytes);
-                    if is_full && running.len() <= most / 2 {
+                    if tables.returned.len() >= core.budget.size() / 2 {
                         break;
                     }
                 }

@@ -5,9 +5,16 @@ use super::*;
 
 mod limits;
 mod order;
+mod small;
 
 fn slots(slots: usize) -> Limits {
-    Limits { node: NODE, slots, ..Limits::default() }
+    Limits {
+        node: NODE,
+        slots,
+        preparations: 32,
+        heavy_preparations: HEAVY_PREPARATIONS_PER_SLOT * slots,
+        ..Limits::default()
+    }
 }
 
 /// With two slots, at a time at which nothing has waited for long.
