@@ -394,6 +394,10 @@ impl TargetStore for PacedPlane {
         self.call(about("read_staged", &request.plan), move |parts| parts.read_staged(&request)).await
     }
 
+    async fn require_metadata(&self, location: String) -> Result<(), Failure> {
+        self.0.metadata(&location).map(drop)
+    }
+
     async fn folder_contents(&self, _: String) -> Result<FolderContents, Failure> {
         Ok(FolderContents::Free)
     }
@@ -456,6 +460,7 @@ impl TargetCatalog for PacedPlane {
             marker: None,
             ownership: Default::default(),
             is_misreported: false,
+            folders: None,
         }))
     }
 

@@ -153,6 +153,7 @@ pub fn request(plan: &Arc<Plan>, batch: BatchId, prior: &Arc<Vec<StagedFile>>) -
         prior,
         memory_bytes: MEMORY,
         effort: Default::default(),
+        folders: Default::default(),
     }
 }
 
@@ -173,5 +174,6 @@ pub fn stage_request(plan: &Arc<Plan>, files: Vec<StagedFile>) -> StageRequest {
         is_draft: false,
         properties: Default::default(),
         base: None,
+        folders: None,
     }
 }

@@ -12,7 +12,7 @@ use skein_ledger::entry::Fence;
 use skein_ledger::migration::checking::Checking;
 use skein_ledger::migration::{Intent, RunKind, Tombstone};
 use skein_ledger::{Migration, State};
-use skein_model::data_plane::{HashFile, StagedFile};
+use skein_model::data_plane::{HashFile, RunFolders, StagedFile, TableFolders};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, BatchNo, ConnectionName, MigrationId, StageNo, TableName};
 use skein_model::plan::{Plan, Reads};
@@ -29,6 +29,16 @@ pub(crate) struct RunCells {
     pub(crate) folders_checked: OnceCell<()>,
     /// Set once the run's change has passed the guard.
     pub(crate) is_guarded: AtomicBool,
+    /// The folders of the run's tables when they were last loaded. A table that has been replaced since refuses the commit.
+    pub(crate) folders: Mutex<RunFolders>,
+}
+
+impl RunCells {
+    pub(crate) fn note_folders(&self, name: &TableName, folders: Option<&TableFolders>) {
+        if let Some(folders) = folders {
+            self.folders.lock().insert(name.clone(), folders.clone());
+        }
+    }
 }
 
 /// A plan that is read once for all work on its migration.

@@ -78,6 +78,7 @@ signatures! { $
     stage(request: StageRequest) -> StagedMetadata;
     read_staged(request: ReadRequest) -> TableReading;
     stage_tombstone(request: TombstoneRequest) -> String;
+    require_metadata(location: String) -> ();
     folder_contents(location: String) -> FolderContents;
     cover_folder(request: TombstoneRequest) -> ();
     survey(request: SurveyRequest) -> Survey;

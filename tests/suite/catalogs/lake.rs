@@ -71,6 +71,7 @@ impl Lake {
             target: name.clone(),
             scope: Default::default(),
             reading: Default::default(),
+            known_target: None,
         };
         let seen = done(runtime.block_on(engine.inspect(inspect)));
         let text = policy_of("contract", &format!("{}.*", name.database), "");
@@ -117,6 +118,7 @@ impl Lake {
             prior: Arc::default(),
             memory_bytes: MEMORY_BYTES,
             effort: Default::default(),
+            folders: Default::default(),
         };
         done(self.runtime.block_on(self.engine.run_batch(request))).files
     }
@@ -139,6 +141,7 @@ impl Lake {
             is_draft: false,
             properties: Default::default(),
             base: None,
+            folders: None,
         };
         self.runtime.block_on(self.engine.stage(request))
     }

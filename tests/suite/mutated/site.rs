@@ -175,6 +175,7 @@ fn question(dataset: &TableName) -> InspectRequest {
         target: dataset.clone(),
         scope: Default::default(),
         reading: Default::default(),
+        known_target: None,
     }
 }
 
@@ -200,5 +201,6 @@ fn request(plan: &Plan, attempt: u32) -> BatchRequest {
         prior: Arc::default(),
         memory_bytes: MEMORY_BYTES,
         effort: Default::default(),
+        folders: Default::default(),
     }
 }

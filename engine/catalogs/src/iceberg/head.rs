@@ -9,7 +9,8 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use skein_engine_storage::failure;
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{Failure, LoadedTable, Placement};
+use skein_model::data_plane::{Failure, LoadedTable, Placement, TableFolders};
+use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 
 use super::metadata::TOMBSTONE_PROPERTY;
@@ -20,6 +21,7 @@ use super::placed;
 #[serde(rename_all = "kebab-case")]
 struct Head {
     table_uuid: Option<Uuid>,
+    location: Option<String>,
     #[serde(default)]
     properties: HashMap<String, String>,
     current_snapshot_id: Option<i64>,
@@ -56,6 +58,10 @@ impl Head {
         }
     }
 
+    fn folders(&self) -> Option<TableFolders> {
+        Some(TableFolders { location: self.location.clone()?, data: self.properties.get(placed::DATA_PATH).cloned() })
+    }
+
     /// The snapshots of its branches and tags.
     fn heads(&self) -> Vec<i64> {
         let others = self.refs.iter().flatten().filter(|(name, _)| *name != "main");
@@ -71,6 +77,20 @@ impl Head {
 /// When the file is there and cannot be read.
 pub fn load(files: &Files, metadata_location: String) -> Result<LoadedTable, Failure> {
     load_reported(files, metadata_location, None)
+}
+
+/// Fails unless the metadata file at `location` can be read.
+///
+/// # Errors
+/// When it is missing or damaged, or the store fails.
+pub fn require_readable(files: &Files, location: &str) -> Result<(), Failure> {
+    if load(files, location.to_owned())?.is_unreadable() { Err(missing_or_damaged(location)) } else { Ok(()) }
+}
+
+pub(super) fn missing_or_damaged(location: &str) -> Failure {
+    let why = format!("{location} is missing or damaged");
+    let next = "Restore that file; Skein retries automatically";
+    Failure::transient(Problem::new(Code::Io, "reading the published table failed", why, next))
 }
 
 /// Like [`load`], and compares the file with what the catalog has `reported` of it.
@@ -96,9 +116,10 @@ pub(crate) fn load_reported(
     let placement = head.as_ref().and_then(|head| head.placement(uuid));
     let uuid = placed::known_uuid(uuid, head.as_ref().and_then(|head| head.properties.get(placed::STAGED)));
     let is_misreported = head.as_ref().zip(reported).is_some_and(|(head, reported)| head.contradicts(reported));
+    let folders = head.as_ref().and_then(Head::folders);
     let tombstone = matches!(placement, Some(Placement::Reserved(_)))
         || head.is_some_and(|head| head.properties.get(TOMBSTONE_PROPERTY).is_some_and(|mark| mark == "true"));
-    Ok(LoadedTable { uuid, metadata_location, tombstone, placement, is_misreported })
+    Ok(LoadedTable { uuid, metadata_location, tombstone, placement, is_misreported, folders })
 }
 
 #[cfg(test)]

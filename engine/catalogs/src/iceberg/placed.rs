@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use skein_model::data_plane::{Failure, Placement, ReserveRequest};
 use skein_model::ids::TableUuid;
+pub(super) use skein_model::round::STAGED_PROPERTY as STAGED;
 use uuid::Uuid;
 
 use super::manifest::schema_value;
@@ -16,12 +17,10 @@ use super::schema::TableShape;
 
 /// The property that holds a table's reservation.
 const RESERVED: &str = "skein.reserved";
-/// The property that holds a table's [`StagedOrigin`].
-pub(super) const STAGED: &str = "skein.staged";
 /// The property that moves data files out of a table's location.
 pub(super) const DATA_PATH: &str = "write.data.path";
 
-/// The staged table that a reservation was filled with.
+/// The staged table that a reservation was filled with, in the property [`STAGED`].
 #[derive(Deserialize)]
 struct StagedOrigin {
     /// The catalog's uuid. A copy of the table may inherit its properties, but not this.
@@ -133,8 +132,14 @@ pub(super) fn filling(present: &Value, staged: &Value, location: &str) -> Result
     // Such catalogs set the write properties themselves, and Unity Catalog refuses Skein's defaults.
     let mut properties: Map<String, Value> = staged["properties"].as_object().cloned().unwrap_or_default();
     properties.retain(|name, value| !name.starts_with("write.") && present["properties"][name] != *value);
-    let origin =
-        json!({"table": present["table-uuid"], "uuid": staged["table-uuid"], "snapshot": id, "metadata": location});
+    let version = json!({"snapshot": id, "schema": snapshot["schema-id"], "spec": present["default-spec-id"]});
+    let origin = json!({
+        "table": present["table-uuid"],
+        "uuid": staged["table-uuid"],
+        "snapshot": id,
+        "metadata": location,
+        "version": version,
+    });
     properties.insert(STAGED.to_owned(), origin.to_string().into());
     updates.push(json!({"action": "set-properties", "updates": properties}));
     let requirements = json!([

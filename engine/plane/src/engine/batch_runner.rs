@@ -15,10 +15,11 @@ use skein_model::data_plane::{
 };
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, StageNo};
 use skein_model::plan::Plan;
+use skein_model::plan::change::is_placed;
 use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::problem::Code;
 
-use super::{Engine, Target};
+use super::{Engine, in_catalog};
 
 /// A sample reads only the first rows of a file, so it must not download whole row groups.
 const SAMPLED_BYTES: u64 = 8 << 20;
@@ -39,51 +40,18 @@ impl Engine {
     fn spark_of(&self, plan: &Plan) -> Option<Arc<LegacyServer>> {
         self.legacy.get(&plan.strategy.spark.as_ref()?.connection).cloned()
     }
-}
 
-fn prepare_tables(target: &Target, plan: &Plan) -> Result<(), Failure> {
-    let _asking = Activity::Catalog.begin();
-    plan.written_tables().try_for_each(|table| target.catalog.prepare(&table.name))
-}
-
-#[async_trait]
-impl BatchRunner for Engine {
-    /// Never in a worker: one that is stopped could not cancel its statement.
-    async fn run_spark(&self, request: SparkRequest) -> Result<(), Failure> {
-        let server = self.spark_of(&request.batch.plan);
-        let files = self.files.clone();
-        let outcome = blocking_on(Activity::Engine, "running Spark", move |cancel| {
-            spark::run(server.as_deref(), &files, &request, cancel)
-        })
-        .await;
-        outcome.map_err(|failure| failure.within(Service::Staging))
+    /// Only the node's own process asks the catalog, so that each new worker does not ask again. A placed table exists already.
+    async fn prepare_tables(&self, plan: &Plan) -> Result<(), Failure> {
+        let target = self.target(&plan.target.connection)?;
+        let tables = plan.written_tables().filter(|table| !is_placed(&table.location));
+        let names: Vec<_> = tables.map(|table| table.name.clone()).collect();
+        in_catalog("preparing a namespace", move |_| names.iter().try_for_each(|name| target.catalog.prepare(name)))
+            .await
     }
 
-    async fn staged_migrations(&self) -> Result<Vec<MigrationId>, Failure> {
-        let roots: Vec<String> = self.legacy.values().filter_map(|server| server.config().staging.clone()).collect();
-        let files = self.files.clone();
-        blocking("listing staging tables", move |_| spark::staged_migrations(&files, &roots)).await
-    }
-
-    async fn drop_staging(&self, scope: StagingScope) -> Result<(), Failure> {
-        let roots: Vec<String> = self.legacy.values().filter_map(|server| server.config().staging.clone()).collect();
-        let files = self.files.clone();
-        blocking("removing staging tables", move |_| {
-            roots.iter().try_for_each(|root| StagingFolder::new(&files, root, scope.migration).remove(scope))
-        })
-        .await
-        .map_err(|failure| failure.within(Service::Staging))
-    }
-
-    async fn run_batch(&self, mut request: BatchRequest) -> Result<BatchResult, Failure> {
-        if let Some(workers) = &self.workers {
-            let has_tables = !self.files.in_use(&request.plan.target.connection).is_empty();
-            let (result, moved) = workers.run_batch(&request, self.credentials(&request.plan).await?, has_tables).await;
-            self.count(moved);
-            moved.trace();
-            return result;
-        }
-        self.locate_data(&mut request.plan).await?;
+    pub(super) async fn run_batch_here(&self, mut request: BatchRequest) -> Result<BatchResult, Failure> {
+        self.locate_data(&mut request).await?;
         let keys = self.settings.masking_keys.clone();
         let counted = Arc::new(Counters::default());
         let mut files = self.files_of(&request).noting_created();
@@ -93,7 +61,6 @@ impl BatchRunner for Engine {
         }
         let (counters, batch_rows) = (Arc::clone(&counted), self.settings.batch_rows);
         let first_file = self.first_file;
-        let target = self.target(&request.plan.target.connection)?;
         let codecs = Arc::clone(&self.codecs);
         let threads = batch::threads_for(&request, self.settings.slots);
         let progress = self.progress.clone();
@@ -102,7 +69,6 @@ impl BatchRunner for Engine {
         let throttle = self.throttle_of(&request.plan);
         let staging = self.spark_of(&request.plan).and_then(|server| server.config().staging.clone());
         let result = blocking("running a batch", move |cancel| {
-            prepare_tables(&target, &request.plan)?;
             let (request, files, counters, progress) = (&request, &files, &counters, &progress);
             let legacy_engine = legacy.and_then(|legacy| legacy.engine());
             let work = Work {
@@ -135,19 +101,65 @@ impl BatchRunner for Engine {
         result
     }
 
-    async fn run_check(&self, mut request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure> {
+    pub(super) async fn run_check_here(
+        &self,
+        mut request: BatchRequest,
+        task: CheckTask,
+    ) -> Result<CheckResult, Failure> {
+        self.locate_data(&mut request).await?;
+        let files = self.files_of(&request);
+        blocking("running a check batch", move |cancel| checks::run_check(&files, &request, &task, cancel)).await
+    }
+}
+
+#[async_trait]
+impl BatchRunner for Engine {
+    /// Never in a worker: one that is stopped could not cancel its statement.
+    async fn run_spark(&self, request: SparkRequest) -> Result<(), Failure> {
+        let server = self.spark_of(&request.batch.plan);
+        let files = self.files.clone();
+        let outcome = blocking_on(Activity::Engine, "running Spark", move |cancel| {
+            spark::run(server.as_deref(), &files, &request, cancel)
+        })
+        .await;
+        outcome.map_err(|failure| failure.within(Service::Staging))
+    }
+
+    async fn staged_migrations(&self) -> Result<Vec<MigrationId>, Failure> {
+        let roots: Vec<String> = self.legacy.values().filter_map(|server| server.config().staging.clone()).collect();
+        let files = self.files.clone();
+        blocking("listing staging tables", move |_| spark::staged_migrations(&files, &roots)).await
+    }
+
+    async fn drop_staging(&self, scope: StagingScope) -> Result<(), Failure> {
+        let roots: Vec<String> = self.legacy.values().filter_map(|server| server.config().staging.clone()).collect();
+        let files = self.files.clone();
+        blocking("removing staging tables", move |_| {
+            roots.iter().try_for_each(|root| StagingFolder::new(&files, root, scope.migration).remove(scope))
+        })
+        .await
+        .map_err(|failure| failure.within(Service::Staging))
+    }
+
+    async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
+        self.prepare_tables(&request.plan).await?;
+        if let Some(workers) = &self.workers {
+            let has_tables = !self.files.in_use(&request.plan.target.connection).is_empty();
+            let (result, moved) = workers.run_batch(&request, self.credentials(&request.plan).await?, has_tables).await;
+            self.count(moved);
+            moved.trace();
+            return result;
+        }
+        self.run_batch_here(request).await
+    }
+
+    async fn run_check(&self, request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure> {
+        self.prepare_tables(&request.plan).await?;
         if let Some(workers) = &self.workers {
             let has_tables = !self.files.in_use(&request.plan.target.connection).is_empty();
             return workers.run_check(&request, task, self.credentials(&request.plan).await?, has_tables).await;
         }
-        self.locate_data(&mut request.plan).await?;
-        let target = self.target(&request.plan.target.connection)?;
-        let files = self.files_of(&request);
-        blocking("running a check batch", move |cancel| {
-            prepare_tables(&target, &request.plan)?;
-            checks::run_check(&files, &request, &task, cancel)
-        })
-        .await
+        self.run_check_here(request, task).await
     }
 
     async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure> {
@@ -163,12 +175,13 @@ impl BatchRunner for Engine {
             prior: Arc::default(),
             memory_bytes,
             effort: Default::default(),
+            folders: Default::default(),
         };
         if let Some(workers) = &self.workers {
             let vended = if trial == Trial::Touched { self.credentials(&request.plan).await? } else { Vec::new() };
             return workers.try_plan(&request, trial, vended).await;
         }
-        self.locate_data(&mut request.plan).await?;
+        self.locate_data(&mut request).await?;
         // Lake Formation may have begun to govern a table since its plan was made.
         if matches!(trial, Trial::Sample { shown: 1.. }) {
             let source = self.source(&request.plan.source.connection)?;

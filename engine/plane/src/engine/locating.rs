@@ -10,7 +10,7 @@ use skein_engine_catalogs::iceberg::table::spelt;
 use skein_engine_storage::blocking::blocking_on;
 use skein_model::connection::{Connection, SourceLookup};
 use skein_model::data_plane::activity::Activity;
-use skein_model::data_plane::{Failure, StagedFile};
+use skein_model::data_plane::{BatchRequest, Failure, StagedFile, TableFolders};
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::plan::change::is_placed;
@@ -35,18 +35,26 @@ impl Engine {
         self.source(connection)?.table_paths()
     }
 
-    /// The folder for a table's files of one kind; `None` if the name is free.
+    /// The folder for a table's files of one kind; `None` if the name is free. The catalog is asked unless its folders are `known`.
     pub(super) async fn placed_folder(
         &self,
         connection: &ConnectionName,
         name: &TableName,
+        known: Option<&TableFolders>,
         kind: FolderKind,
     ) -> Result<Option<String>, Failure> {
         let target = self.target(connection)?;
-        let files = self.files_with_cache();
-        let name = name.clone();
-        let find = move |_: &_| folders::folder(&files, &*target.catalog, &target.warehouse, &name, kind);
-        blocking_on(Activity::Catalog, "asking for a table's location", find).await
+        let found = if let Some(known) = known {
+            // Another process may have loaded the table.
+            target.catalog.note_folders(name, known);
+            Some(known.clone())
+        } else {
+            let catalog = Arc::clone(&target.catalog);
+            let name = name.clone();
+            let load = move |_: &_| folders::load(&*catalog, &name);
+            blocking_on(Activity::Catalog, "asking for a table's location", load).await?
+        };
+        found.map(|found| folders::folder(&self.files, &target.warehouse, name, &found, kind)).transpose()
     }
 
     /// The folder for the temporary files of comparisons, which no table refers to.
@@ -56,24 +64,33 @@ impl Engine {
     }
 
     /// A table that does not exist keeps its location, which fails only the work that writes to it.
-    pub(super) async fn locate_table(&self, table: &mut PlanTarget, kind: FolderKind) -> Result<(), Failure> {
-        if is_placed(&table.location)
-            && let Some(folder) = self.placed_folder(&table.connection, &table.name, kind).await?
-        {
+    async fn locate_table(
+        &self,
+        table: &mut PlanTarget,
+        known: Option<&TableFolders>,
+        kind: FolderKind,
+    ) -> Result<(), Failure> {
+        if let Some(folder) = self.placed_folder(&table.connection, &table.name, known, kind).await? {
             table.location = folder;
         }
         Ok(())
     }
 
-    pub(super) async fn locate_target(&self, plan: &mut Arc<Plan>, kind: FolderKind) -> Result<(), Failure> {
+    pub(super) async fn locate_target(
+        &self,
+        plan: &mut Arc<Plan>,
+        known: Option<&TableFolders>,
+        kind: FolderKind,
+    ) -> Result<(), Failure> {
         if is_placed(&plan.target.location) {
-            self.locate_table(&mut Arc::make_mut(plan).target, kind).await?;
+            self.locate_table(&mut Arc::make_mut(plan).target, known, kind).await?;
         }
         Ok(())
     }
 
-    /// Prepares this process to read and write the data files of a plan.
-    pub(super) async fn locate_data(&self, plan: &mut Arc<Plan>) -> Result<(), Failure> {
+    /// Prepares this process to read and write the data files of a batch.
+    pub(super) async fn locate_data(&self, request: &mut BatchRequest) -> Result<(), Failure> {
+        let BatchRequest { plan, folders, .. } = request;
         if let Some(Ok(source)) = self.targets.get(&plan.source.connection).cloned() {
             let names: Vec<TableName> = plan.sources().iter().map(|table| table.dataset.clone()).collect();
             let reach = move |_: &_| names.iter().try_for_each(|name| source.catalog.reach_files(name));
@@ -90,17 +107,24 @@ impl Engine {
         if plan.rejects.as_ref().is_some_and(|rejects| is_placed(&rejects.target.location))
             && let Some(rejects) = &mut Arc::make_mut(plan).rejects
         {
-            self.locate_table(&mut rejects.target, FolderKind::Data).await?;
+            let known = folders.get(&rejects.target.name);
+            self.locate_table(&mut rejects.target, known, FolderKind::Data).await?;
         }
-        self.locate_target(plan, FolderKind::Data).await
+        let known = folders.get(&plan.target.name);
+        self.locate_target(plan, known, FolderKind::Data).await
     }
 
     /// Refuses files in the folder of a table that was dropped during the copy: its catalog may delete them later.
-    pub(super) async fn check_placed_files(&self, table: &PlanTarget, files: &[StagedFile]) -> Result<(), Failure> {
+    pub(super) async fn check_placed_files(
+        &self,
+        table: &PlanTarget,
+        known: Option<&TableFolders>,
+        files: &[StagedFile],
+    ) -> Result<(), Failure> {
         if !is_placed(&table.location) {
             return Ok(());
         }
-        let folder = self.placed_folder(&table.connection, &table.name, FolderKind::Data).await?;
+        let folder = self.placed_folder(&table.connection, &table.name, known, FolderKind::Data).await?;
         let folder = spelt(&self.files, &folder.ok_or_else(|| lost_reservation(&table.name, "it is gone"))?) + "/";
         match files.iter().find(|file| !spelt(&self.files, &file.location).starts_with(&folder)) {
             Some(file) => {

@@ -365,7 +365,10 @@ impl SourceReader for Engine {
     async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure> {
         self.source(&request.connection)?;
         let service = if request.connection == request.target_connection { Service::Target } else { Service::Source };
-        let target = self.target_state(request.target_connection, request.target).await?;
+        let target = match request.known_target {
+            Some(known) => known,
+            None => self.target_state(request.target_connection, request.target).await?,
+        };
         let part = (request.scope, request.reading);
         self.inspect_isolated(request.connection, request.dataset, target, part)
             .await
@@ -484,12 +487,12 @@ impl TargetStore for Engine {
         let files = if request.base.is_some() {
             self.files_with_cache()
         } else {
-            self.check_placed_files(&request.plan.target, &request.files).await?;
+            self.check_placed_files(&request.plan.target, request.folders.as_ref(), &request.files).await?;
             self.files.sharing_job_downloads()
         };
         // A catalog that places its tables writes and numbers their metadata files itself.
         request.is_draft &= !is_placed(&request.plan.target.location);
-        self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
+        self.locate_target(&mut request.plan, request.folders.as_ref(), FolderKind::Metadata).await?;
         blocking("staging a table", move |_| match &request.base {
             Some(base) => round::stage_round(&files, &request, base),
             None => stage::stage(&files, &request),
@@ -497,13 +500,12 @@ impl TargetStore for Engine {
         .await
     }
 
-    async fn read_staged(&self, mut request: ReadRequest) -> Result<TableReading, Failure> {
+    async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
         // After check batches, the staging may be hours ago.
         let is_late = !request.checked.readings.is_empty() && request.checked.present_stamps.is_empty();
         if is_late && request.snapshot.is_none() {
-            self.check_placed_files(&request.plan.target, &request.files).await?;
+            self.check_placed_files(&request.plan.target, None, &request.files).await?;
         }
-        self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
         let from = self.files.sharing_job_downloads();
         blocking("reading a staged table", move |_| read::read_staged(&from, &request)).await
     }
@@ -511,6 +513,11 @@ impl TargetStore for Engine {
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
         let files = self.files.clone();
         blocking("staging a tombstone", move |_| tombstone::stage_tombstone(&files, &request)).await
+    }
+
+    async fn require_metadata(&self, location: String) -> Result<(), Failure> {
+        let files = self.files.clone();
+        blocking("reading a table's metadata", move |_| head::require_readable(&files, &location)).await
     }
 
     async fn folder_contents(&self, location: String) -> Result<FolderContents, Failure> {
@@ -528,8 +535,7 @@ impl TargetStore for Engine {
         blocking("reading a published table", move |_| round::survey(&files, &request)).await
     }
 
-    async fn read_files(&self, mut request: ReadFilesRequest) -> Result<FileReadings, Failure> {
-        self.locate_table(&mut request.target, FolderKind::Metadata).await?;
+    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
         let files = self.files.sharing_job_downloads();
         blocking("reading data files", move |cancel| round::read_files(&files, &request, cancel)).await
     }
@@ -547,7 +553,7 @@ impl TargetStore for Engine {
     async fn purge(&self, mut request: PurgeRequest) -> Result<ClearRemains, Failure> {
         let mut data_place = Some(request.table_location.clone());
         if is_placed(&request.table_location) {
-            let folder = |kind| self.placed_folder(&request.connection, &request.name, kind);
+            let folder = |kind| self.placed_folder(&request.connection, &request.name, None, kind);
             let Some(place) = folder(FolderKind::Metadata).await? else { return Ok(ClearRemains::default()) };
             // A table bucket deletes unreferenced files itself, and lets nobody else do it.
             data_place = folder(FolderKind::Data).await?.filter(|folder| table_bucket(folder).is_none());
@@ -561,7 +567,7 @@ impl TargetStore for Engine {
 
     async fn collect(&self, mut request: CollectRequest) -> Result<Collected, Failure> {
         if is_placed(&request.table_location) {
-            match self.placed_folder(&request.connection, &request.name, FolderKind::Data).await {
+            match self.placed_folder(&request.connection, &request.name, None, FolderKind::Data).await {
                 Ok(Some(folder)) if table_bucket(&folder).is_none() => request.table_location = folder,
                 Err(failure) if failure.code() != Code::LocationForbidden => return Err(failure),
                 // The folder is the catalog's to clean, or Skein has never written there.

@@ -16,7 +16,7 @@ use skein_engine_storage::progress::ReadProgress;
 use skein_engine_storage::threads::lock;
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::data_plane::traffic::TrafficMeter;
-use skein_model::data_plane::{BatchRequest, BatchRunner, Failure, StagedFile};
+use skein_model::data_plane::{BatchRequest, BatchRunner, Failure, RunFolders, StagedFile};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use tokio::signal::unix::{SignalKind, signal};
@@ -45,7 +45,8 @@ pub fn serve(output: File, tell: fn(&str)) -> io::Result<()> {
     let (send, mut orders) = mpsc::channel(WAITING_ORDERS);
     std::thread::Builder::new().name("orders".to_owned()).spawn(move || read_orders(&send, tell))?;
     let reports = Arc::new(Reports(Mutex::new(output)));
-    let mut worker = Worker { engine: None, plan: None, prior: Arc::default(), meter: None, reports };
+    let mut worker =
+        Worker { engine: None, plan: None, prior: Arc::default(), folders: RunFolders::new(), meter: None, reports };
     runtime.block_on(async {
         // Service managers ask every process of a service to end. The node lets its work come to an end or stops it; the end of
         // the node is the end of the worker. Signals that are listened to do nothing else.
@@ -115,6 +116,7 @@ struct Worker {
     engine: Option<Engine>,
     plan: Option<Arc<Plan>>,
     prior: Arc<Vec<StagedFile>>,
+    folders: RunFolders,
     meter: Option<Arc<TrafficMeter>>,
     reports: Arc<Reports>,
 }
@@ -137,6 +139,10 @@ impl Worker {
             }
             Order::Prior(files) => {
                 self.prior = Arc::new(files.into_owned());
+                Ok(())
+            }
+            Order::Folders(folders) => {
+                self.folders = folders.into_owned();
                 Ok(())
             }
             Order::Meter(places) => {
@@ -163,6 +169,7 @@ impl Worker {
                     Ok(()) => self.answer_observed(order).await,
                     Err(error) => Err(of_io("limiting a worker's memory", "its own process", &error)),
                 };
+                self.folders.clear();
                 if let Some(meter) = self.meter.take()
                     && let Some(traffic) = meter.take()
                 {
@@ -200,7 +207,17 @@ impl Worker {
             let plan = self.plan.clone().ok_or_else(|| untold("the batch's plan"))?;
             engine.note_tables(&plan.target.connection, has_tables);
             let BatchOrder { run, epoch, batch, attempt, memory_bytes, effort, .. } = order;
-            Ok(BatchRequest { plan, run, epoch, batch, attempt, prior: Arc::clone(&self.prior), memory_bytes, effort })
+            Ok(BatchRequest {
+                plan,
+                run,
+                epoch,
+                batch,
+                attempt,
+                prior: Arc::clone(&self.prior),
+                memory_bytes,
+                effort,
+                folders: self.folders.clone(),
+            })
         };
         match order {
             Order::Inspect { connection, dataset, target, part, .. } => {
@@ -208,11 +225,12 @@ impl Worker {
                 Ok(Answer::Inspection(Box::new(inspection)))
             }
             Order::RunBatch { order, has_tables } => {
-                engine.run_batch(request(order, has_tables)?).await.map(|result| Answer::Batch(Box::new(result)))
+                engine.run_batch_here(request(order, has_tables)?).await.map(|result| Answer::Batch(Box::new(result)))
             }
-            Order::Check { order, task, has_tables } => {
-                engine.run_check(request(order, has_tables)?, task).await.map(|result| Answer::Check(Box::new(result)))
-            }
+            Order::Check { order, task, has_tables } => engine
+                .run_check_here(request(order, has_tables)?, task)
+                .await
+                .map(|result| Answer::Check(Box::new(result))),
             Order::Try(order, trial) => {
                 let plan = self.plan.clone().ok_or_else(|| untold("the plan to try"))?;
                 engine.try_plan(plan, trial, order.memory_bytes).await.map(|result| Answer::Trial(Box::new(result)))
@@ -220,6 +238,7 @@ impl Worker {
             Order::Begin { .. }
             | Order::Plan(_)
             | Order::Prior(_)
+            | Order::Folders(_)
             | Order::Meter(_)
             | Order::Retry(_)
             | Order::Credentials { .. } => Err(untold("what to do")),

@@ -84,7 +84,11 @@ impl TargetCatalog for Engine {
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
         let target = self.target(&request.connection)?;
-        self.reveal(request.metadata_location.clone()).await?;
+        let catalog = target.catalog.clone();
+        // A table that its catalog places has no draft.
+        if !in_catalog("asking what a catalog can do", move |_| catalog.places_tables()).await? {
+            self.reveal(request.metadata_location.clone()).await?;
+        }
         unclear(in_catalog("registering a table", move |_| target.catalog.register(&request)).await)
     }
 

@@ -12,7 +12,7 @@ use skein_model::connection::Connections;
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::traffic::{Traffic, TrafficPlaces};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, CheckResult, CheckTask, CompressionEffort, Failure, StagedFile,
+    BatchRequest, BatchResult, CheckResult, CheckTask, CompressionEffort, Failure, RunFolders, StagedFile,
 };
 use skein_model::ids::{Attempt, BatchId, ConnectionName, Epoch, Run, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -30,6 +30,8 @@ pub(crate) enum Order<'a> {
     Plan(Cow<'a, Plan>),
     /// What the stage before wrote, for the batches that follow.
     Prior(Cow<'a, [StagedFile]>),
+    /// The known folders of the tables of the next order that is answered.
+    Folders(Cow<'a, RunFolders>),
     /// What a catalog gave out for the folder of the table at `location`, for the batches that follow.
     Credentials { location: String, vended: Vended },
     /// Count the traffic of the next order that is answered.

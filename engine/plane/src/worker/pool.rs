@@ -195,6 +195,9 @@ impl Workers {
         let followed = async {
             if let Some((batch, vended)) = batch {
                 worker.learn(&batch.plan, &batch.prior).await?;
+                if !batch.folders.is_empty() {
+                    worker.send(&Order::Folders(Cow::Borrowed(&batch.folders))).await?;
+                }
                 for (location, vended) in vended {
                     worker.entrust(location, vended).await?;
                 }

@@ -114,7 +114,7 @@ async fn a_worker_is_used_again_and_counts_for_the_engine() {
 #[tokio::test]
 async fn a_worker_is_told_a_plan_once() {
     let scripts = Scripts::new();
-    let BatchRequest { plan, prior, run, epoch, batch, attempt, memory_bytes, effort } = scripts.request.clone();
+    let BatchRequest { plan, prior, run, epoch, batch, attempt, memory_bytes, effort, .. } = scripts.request.clone();
     let order = Order::RunBatch {
         order: BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes: 1, effort },
         has_tables: false,

@@ -356,7 +356,18 @@ impl Worker {
     fn batch_request(&self, plan: Arc<Plan>, batch: BatchId, prior: Arc<Vec<StagedFile>>) -> BatchRequest {
         let Fence { run, epoch, .. } = self.context.fence;
         let memory_bytes = self.memory_bytes();
-        BatchRequest { plan, run, epoch, batch, attempt: self.attempt, prior, memory_bytes, effort: Default::default() }
+        let folders = self.run_cells.folders.lock().clone();
+        BatchRequest {
+            plan,
+            run,
+            epoch,
+            batch,
+            attempt: self.attempt,
+            prior,
+            memory_bytes,
+            effort: Default::default(),
+            folders,
+        }
     }
 
     /// Most working memory, bytes.

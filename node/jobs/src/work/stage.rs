@@ -103,6 +103,7 @@ impl Worker {
             is_draft: true,
             properties: BTreeMap::new(),
             base: None,
+            folders: self.run_cells.folders.lock().get(&plan.target.name).cloned(),
         }
     }
 
@@ -141,6 +142,7 @@ impl Worker {
         let SnapshotDraft { plan, base, delta, round, changes_schema, mut properties, last_written } = draft;
         properties.extend(loads::record(&plan, &base.ownership));
         properties.extend(masks::record(&self.core, &plan, &base.ownership));
+        self.run_cells.note_folders(&plan.target.name, base.folders.as_ref());
         let request = self.stage_request(&plan, delta.added.clone(), base.uuid, self.core.now());
         let base =
             SnapshotBase { head: base, removed: Arc::new(delta.removed.clone()), round, changes_schema, last_written };

@@ -185,6 +185,7 @@ async fn run(core: &Core, call: BatchCall) -> Result<Vec<u8>, Failure> {
         attempt: call.attempt,
         prior: Arc::new(prior),
         memory_bytes: call.memory_bytes.min(core.config.batch_memory_bytes),
+        folders: Default::default(),
     };
     let Some(order) = &call.check else { return json(&core.run_batch(request).await?).map_err(Failure::permanent) };
     let (rules, task) = serde_json::from_slice(order).map_err(|error| {

@@ -169,6 +169,7 @@ async fn comparison(
                 target: target.clone(),
                 scope: PartitionScope::MayMatch(window),
                 reading: Default::default(),
+                known_target: None,
             };
             core.act(|plane| plane.inspect(request)).await?
         }

@@ -67,6 +67,12 @@ impl<'a> Known<'a> {
             Self::Compared(_) => &[],
         }
     }
+
+    /// A published table keeps its location, and the job has loaded it already.
+    fn target(self) -> Option<TargetState> {
+        let Self::Published(rules, _) = self else { return None };
+        Some(TargetState { location: rules.target.location.clone(), occupied_by: None })
+    }
 }
 
 /// The tables of one migration.
@@ -240,6 +246,7 @@ impl Subject {
                 target_connection: policy.spec.target.connection.clone(),
                 target: self.target.clone(),
                 scope,
+                known_target: start.target(),
             };
             let mut found = core.inspect_for(&policy.metadata.owner, request).await?;
             if found.deferred.is_some() && found.problems.is_empty() {
@@ -432,6 +439,7 @@ pub async fn inspect_files(
         target: name.clone(),
         scope: scope(files.iter().map(|file| file_name(&file.location)).collect()),
         reading: Default::default(),
+        known_target: None,
     };
     let mut rows = core.act(|plane| plane.inspect(request)).await?;
     rows.remove_labels();

@@ -108,6 +108,7 @@ async fn inspect(
         target: policy.spec.target.name.render(table),
         scope: PartitionScope::All,
         reading,
+        known_target: None,
     };
     core.inspect_for(&policy.metadata.owner, request).await
 }

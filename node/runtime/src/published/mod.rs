@@ -22,7 +22,7 @@ use skein_model::connection::is_object;
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, Run, TableName, TableUuid};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_model::round::{TargetHead, TargetVersion};
 
 use crate::core::Core;
@@ -90,11 +90,7 @@ impl Published {
         if !is_object(&head.metadata_location) {
             return Ok(());
         }
-        let loaded = core.act(|plane| plane.load(self.connection.clone(), self.name.clone())).await?;
-        let Some(table) = loaded.filter(|table| table.is_unreadable()) else { return Ok(()) };
-        let why = format!("{} is missing or damaged", table.metadata_location);
-        let next = "Restore that file; Skein retries automatically";
-        Err(Failure::transient(Problem::new(Code::Io, "reading the published table failed", why, next)))
+        core.act(|plane| plane.require_metadata(head.metadata_location.clone())).await
     }
 
     /// The problem that forbids every change, if the table was handed over and the ledger does not know.
@@ -106,7 +102,7 @@ impl Published {
     pub fn is_as_recorded(&self, head: &TargetHead) -> bool {
         let is_same_state = match self.version {
             Some(version) => head.version == version,
-            None => head.metadata_location == self.first_location,
+            None => head.shows(&self.first_location),
         };
         head.uuid == self.uuid && is_same_state
     }

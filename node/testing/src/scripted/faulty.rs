@@ -259,6 +259,7 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
     forward! {
         require_lake,
         stage: Stage.plan.source.dataset,
+        require_metadata,
         folder_contents,
         cover_folder,
         stage_tombstone: StageTombstone.plan.source.dataset,

@@ -251,7 +251,16 @@ impl SourceReader for ScriptedPlane {
         let target = dataset.clone();
         let target_connection = ConnectionName::from(super::LAKE);
         let (scope, reading) = Default::default();
-        self.inspect(InspectRequest { connection, dataset, target_connection, target, scope, reading }).await
+        self.inspect(InspectRequest {
+            connection,
+            dataset,
+            target_connection,
+            target,
+            scope,
+            reading,
+            known_target: None,
+        })
+        .await
     }
 
     async fn documentation(&self, _: ConnectionName, tables: Vec<TableName>) -> Result<Vec<Documentation>, Failure> {
@@ -424,6 +433,11 @@ impl TargetStore for ScriptedPlane {
         let plan = request.plan.clone();
         let read = |inner: &mut Inner, strike: Option<&Strike>| tables::read_staged(inner, &request, strike);
         self.call(Call::ReadStaged, Some(&plan.source.dataset), read).await
+    }
+
+    async fn require_metadata(&self, location: String) -> Result<(), Failure> {
+        let exists = self.world.lock().store.metadata(&location).is_some();
+        if exists { Ok(()) } else { Err(refuse(Code::Io, &location, "it is missing")) }
     }
 
     async fn folder_contents(&self, _: String) -> Result<FolderContents, Failure> {

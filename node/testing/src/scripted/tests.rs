@@ -56,6 +56,7 @@ impl Hand {
                     prior: prior.clone(),
                     memory_bytes: MEMORY,
                     effort: Default::default(),
+                    folders: Default::default(),
                 };
                 files.extend(self.plane.run_batch(request).await.unwrap().files);
             }
@@ -77,6 +78,7 @@ impl Hand {
             is_draft: false,
             properties: Default::default(),
             base: None,
+            folders: None,
         };
         self.plane.stage(request).await.unwrap().table
     }
@@ -158,6 +160,7 @@ async fn plan(plane: &ScriptedPlane, recipe: &Recipe) -> Arc<Plan> {
         target: name(),
         scope: Default::default(),
         reading: Default::default(),
+        known_target: None,
     };
     let inspection = plane.inspect(request).await.unwrap();
     let id = MigrationId::derive(&policy.metadata.name, Generation(1), &name());
@@ -287,6 +290,7 @@ fn a_second_publication_of_one_run_and_one_that_just_goes_are_violations() {
             is_draft: false,
             properties: Default::default(),
             base: None,
+            folders: None,
         };
         let second = hand.plane.stage(request).await.unwrap().table;
         hand.register(&second.metadata_location).await;

@@ -36,7 +36,7 @@ pub use availability::{ProbeRequest, Service};
 pub use check_batches::{CheckPiece, CheckResult, CheckTask, CheckedFiles, HashFile, RangeCount, smallest_partition};
 pub use checks::{Aggregates, CheckAnswer, CheckFile, CheckPart, CheckRequest, PartialChecks, TableView};
 pub use delta::FileDelta;
-pub use placed::{Placement, Reservation, ReserveRequest};
+pub use placed::{Placement, Reservation, ReserveRequest, RunFolders, TableFolders};
 pub use purge::{ClearRemains, ClearSnapshot, PurgeRequest};
 pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest};
 pub use sketch::RowSketch;
@@ -156,6 +156,8 @@ pub struct InspectRequest {
     pub scope: PartitionScope,
     /// How its files are read.
     pub reading: crate::source::ReadOptions,
+    /// The target's state, if the caller knows it. The catalog is then not asked.
+    pub known_target: Option<crate::inspection::TargetState>,
 }
 
 /// What one hand-out of a batch is about.
@@ -177,6 +179,8 @@ pub struct BatchRequest {
     pub memory_bytes: u64,
     /// How hard the data files are compressed.
     pub effort: CompressionEffort,
+    /// The folders of the plan's tables, as far as they are known.
+    pub folders: RunFolders,
 }
 
 /// Whether the plan's compression level is binding. The plan cannot say so: it has a level even if its policy names none, and a
@@ -305,6 +309,8 @@ pub struct StageRequest {
     pub properties: BTreeMap<String, String>,
     /// Absent for a new table.
     pub base: Option<SnapshotBase>,
+    /// The table's folders, if the run has loaded it.
+    pub folders: Option<TableFolders>,
 }
 
 impl StageRequest {
@@ -451,6 +457,9 @@ pub struct LoadedTable {
     /// its readers take the metadata from its response.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_misreported: bool,
+    /// Absent if its metadata cannot be read.
+    #[serde(skip)]
+    pub folders: Option<TableFolders>,
 }
 
 impl LoadedTable {
@@ -459,7 +468,7 @@ impl LoadedTable {
     /// An ordinary table with this metadata file.
     #[must_use]
     pub fn at(uuid: TableUuid, metadata_location: String) -> Self {
-        Self { uuid, metadata_location, tombstone: false, placement: None, is_misreported: false }
+        Self { uuid, metadata_location, tombstone: false, placement: None, is_misreported: false, folders: None }
     }
 
     /// A catalog's entry that is no Iceberg table, but `what`.

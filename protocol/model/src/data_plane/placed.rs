@@ -1,13 +1,14 @@
 //! Tables whose catalog chooses their location. Such a table is first created empty, as a reservation, and its proved rows
 //! arrive in one commit.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::LoadedTable;
 use crate::hash::Hash256;
-use crate::ids::{MigrationId, Run};
+use crate::ids::{MigrationId, Run, TableName};
 use crate::plan::{Plan, PlanTarget};
 
 /// The mark of an empty table that waits for the rows of a run.
@@ -46,6 +47,18 @@ pub enum Placement {
     /// Its only reference is the snapshot of this staged metadata file.
     Filled(String),
 }
+
+/// Where a table's files are stored, as its metadata spells it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TableFolders {
+    /// The table's location.
+    pub location: String,
+    /// The property `write.data.path`.
+    pub data: Option<String>,
+}
+
+/// The folders of the tables that a run has loaded. The data plane asks the catalog about any other placed table.
+pub type RunFolders = BTreeMap<TableName, TableFolders>;
 
 /// Asks to create a plan's target without rows, if its name is free.
 #[derive(Debug, Clone)]

@@ -96,6 +96,8 @@ pub struct CommitRequest {
     pub name: TableName,
     /// The snapshot.
     pub staged: StagedRound,
+    /// The table's metadata file, if the caller has loaded the table just now. Otherwise the table is loaded again.
+    pub loaded: Option<String>,
     /// Locations of the data files that it adds, which must still exist.
     pub files: Vec<String>,
     /// Absent for a table of others, which keeps all its snapshots.

@@ -130,6 +130,9 @@ pub trait TargetStore: Send + Sync + 'static {
     /// Writes a tombstone's metadata file, durable when it returns; its location.
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure>;
 
+    /// Fails if a published table's metadata file is missing or damaged in the store.
+    async fn require_metadata(&self, location: String) -> Result<(), Failure>;
+
     /// Lists a new table's folder for the data of another kind of table.
     async fn folder_contents(&self, location: String) -> Result<FolderContents, Failure>;
 

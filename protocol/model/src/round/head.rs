@@ -5,7 +5,11 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::data_plane::TableFolders;
 use crate::ids::{MigrationId, TableUuid};
+
+/// The property by which a table that its catalog has placed names the staged table that filled it.
+pub const STAGED_PROPERTY: &str = "skein.staged";
 
 /// The ids that decide what readers of a table see. Snapshot expiry and changed properties leave them alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -49,6 +53,9 @@ pub struct TargetHead {
     /// Whether the catalog describes another table to its readers. False in a stored head.
     #[serde(skip)]
     pub is_misreported: bool,
+    /// Absent in a stored head.
+    #[serde(skip)]
+    pub folders: Option<TableFolders>,
 }
 
 /// Signs that a table is no longer Skein's alone, which its [version](TargetVersion) does not show.
@@ -77,9 +84,38 @@ impl TargetHead {
         Self { uuid, ..Self::default() }
     }
 
+    /// Whether it has the metadata file `staged`, or the version that it got when it was filled from that file.
+    #[must_use]
+    pub fn shows(&self, staged: &str) -> bool {
+        let origin = self.ownership.properties.get(STAGED_PROPERTY);
+        let origin: serde_json::Value = origin.and_then(|json| json.parse().ok()).unwrap_or_default();
+        self.metadata_location == staged
+            || origin["metadata"] == staged && origin["version"] == serde_json::json!(self.version)
+    }
+
     /// Whether a commit that was prepared on `base` still applies. Once it does not, it never will.
     #[must_use]
     pub fn accepts_commit_on(&self, base: &Self) -> bool {
         (self.uuid, self.version, self.sequence) == (base.uuid, base.version, base.sequence)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filled_table_shows_its_staged_metadata_until_its_version_changes() {
+        let filled = TargetVersion { snapshot: Some(7), schema: 1, spec: 0 };
+        let origin = serde_json::json!({"metadata": "staged", "version": filled});
+        let mut head =
+            TargetHead { metadata_location: "of the catalog".to_owned(), version: filled, ..TargetHead::default() };
+        assert!(!head.shows("staged"));
+        head.ownership.properties.insert(STAGED_PROPERTY.to_owned(), origin.to_string());
+        assert!(head.shows("staged"));
+        assert!(!head.shows("of another run"));
+        for version in [TargetVersion { snapshot: Some(8), ..filled }, TargetVersion { schema: 2, ..filled }] {
+            assert!(!TargetHead { version, ..head.clone() }.shows("staged"), "{version:?}");
+        }
     }
 }

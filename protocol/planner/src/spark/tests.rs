@@ -30,6 +30,7 @@ fn request_of(plan: &Plan, stage: u32, is_renamed: bool) -> Option<SparkRequest>
             prior: Arc::default(),
             memory_bytes: 1,
             effort: Default::default(),
+            folders: Default::default(),
         },
         is_renamed,
     )

@@ -3,14 +3,13 @@
 use std::path::Path;
 
 use skein_engine_storage::files::{Files, MetadataSource, table_bucket};
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, TableFolders};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 
 use super::Catalog;
+use crate::iceberg::head::missing_or_damaged;
 use crate::iceberg::names::{DATA_FOLDER, table_place};
-use crate::iceberg::placed::DATA_PATH;
-use crate::iceberg::table::metadata_at;
 
 /// The kinds of files that a catalog may want in different folders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,24 +20,28 @@ pub enum FolderKind {
     Metadata,
 }
 
-/// The folder that stands for a table's location when files of this kind are written; `None` if the name is free.
+/// Asks the catalog for a table's folders; `None` if the name is free.
+pub fn load(catalog: &dyn Catalog, name: &TableName) -> Result<Option<TableFolders>, Failure> {
+    let Some(table) = catalog.load_from(name, MetadataSource::Cache)? else { return Ok(None) };
+    table.folders.map(Some).ok_or_else(|| missing_or_damaged(&table.metadata_location))
+}
+
+/// The folder that stands for a table's location when files of this kind are written.
 pub fn folder(
     files: &Files,
-    catalog: &dyn Catalog,
     warehouse: &str,
     name: &TableName,
+    folders: &TableFolders,
     kind: FolderKind,
-) -> Result<Option<String>, Failure> {
-    let Some(table) = catalog.load_from(name, MetadataSource::Cache)? else { return Ok(None) };
-    let metadata = metadata_at(files, &table.metadata_location)?;
-    let mut place = table_place(metadata.location())?;
+) -> Result<String, Failure> {
+    let mut place = table_place(&folders.location)?;
     if kind == FolderKind::Data
-        && let Some(path) = metadata.properties().get(DATA_PATH)
+        && let Some(path) = &folders.data
         && table_place(path)? != format!("{place}/{DATA_FOLDER}")
     {
         place = table_place(path)?;
     }
-    writable(files, warehouse, &place).map(Some).map_err(|why| {
+    writable(files, warehouse, &place).map_err(|why| {
         let next = "Set the connection's warehouse to the folder below which the catalog stores its tables";
         Failure::permanent(Problem::new(Code::LocationForbidden, format!("target {name}"), why, next))
     })

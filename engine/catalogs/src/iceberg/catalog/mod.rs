@@ -17,7 +17,7 @@ use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::threads::lock;
 use skein_model::connection::{Ability, CatalogAbilities, IcebergCatalog, IcebergTarget};
 use skein_model::data_plane::{
-    Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
+    Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, TableFolders,
 };
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
@@ -185,6 +185,9 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
     fn reach_files(&self, _name: &TableName) -> Result<(), Failure> {
         Ok(())
     }
+
+    /// The same without a request, for a table whose folders are known.
+    fn note_folders(&self, _name: &TableName, _folders: &TableFolders) {}
 
     /// Points a free name, or one that points at the tombstone `replacing`, at a metadata file.
     ///

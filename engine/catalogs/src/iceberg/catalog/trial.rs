@@ -50,7 +50,9 @@ impl<'a> ScratchTable<'a> {
         self.catalog.fit_for(&self.name)?;
         self.catalog.prepare(&self.name)?;
         if self.catalog.create_scratch(&self.name, format)? {
-            folders::folder(self.files, self.catalog, &self.warehouse, &self.name, FolderKind::Data)?;
+            if let Some(found) = folders::load(self.catalog, &self.name)? {
+                folders::folder(self.files, &self.warehouse, &self.name, &found, FolderKind::Data)?;
+            }
         } else {
             self.register(format)?;
         }

@@ -156,9 +156,10 @@ pub(super) fn names_in(files: &Files, folder: &str) -> io::Result<Vec<String>> {
 /// # Errors
 /// When the store fails. Skein needs no right to list a target, so a denied listing is no error.
 pub fn folder_contents(files: &Files, location: &str) -> Result<FolderContents, Failure> {
-    match find_foreign_entry(files, location) {
-        Ok(Some(name)) => Ok(FolderContents::Foreign(name)),
-        Ok(None) => Ok(if has_table(files, location)? { FolderContents::Table } else { FolderContents::Free }),
+    match search_folder(files, location) {
+        Ok(FolderEntries::Foreign(name)) => Ok(FolderContents::Foreign(name)),
+        Ok(FolderEntries::Metadata) if has_table(files, location)? => Ok(FolderContents::Table),
+        Ok(FolderEntries::Metadata | FolderEntries::Neither) => Ok(FolderContents::Free),
         // The first write says what is wrong with a path that cannot be a folder.
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(FolderContents::Free)
@@ -188,24 +189,33 @@ fn has_table(files: &Files, location: &str) -> Result<bool, Failure> {
     Ok(false)
 }
 
-fn find_foreign_entry(files: &Files, location: &str) -> io::Result<Option<String>> {
+enum FolderEntries {
+    /// This entry has the data of another kind of table.
+    Foreign(String),
+    /// It has no such entry, but a folder for Iceberg's metadata.
+    Metadata,
+    Neither,
+}
+
+fn search_folder(files: &Files, location: &str) -> io::Result<FolderEntries> {
     let mut names = if is_object(location) {
         let listed = files.list_folder(location)?;
         if let Some((name, _)) = listed.objects.into_iter().find(|(name, stat)| is_foreign(name) && stat.bytes > 0) {
-            return Ok(Some(name));
+            return Ok(FolderEntries::Foreign(name));
         }
         listed.folders
     } else {
         names_in(files, location)?
     };
+    let has_metadata = names.iter().any(|name| name == METADATA_FOLDER);
     names.retain(|name| is_foreign(name));
     names.sort_unstable();
     for name in names {
         if has_bytes(files, &format!("{location}/{name}"))? {
-            return Ok(Some(name));
+            return Ok(FolderEntries::Foreign(name));
         }
     }
-    Ok(None)
+    Ok(if has_metadata { FolderEntries::Metadata } else { FolderEntries::Neither })
 }
 
 /// Whether a file, or any file below a folder, is not empty. A dropped table can leave empty folders and their markers behind.

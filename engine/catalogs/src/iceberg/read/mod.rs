@@ -14,10 +14,12 @@ use skein_engine_storage::failure;
 use skein_engine_storage::files::{Files, Stat, try_side_by_side};
 use skein_model::data_plane::{Failure, FileReading, ReadRequest, StagedFile, TableReading};
 use skein_model::hash::Hash256;
+use skein_model::plan::change::is_placed;
 use skein_model::problem::{Code, Problem};
 use skein_model::round::TargetFile;
 use skein_model::sums::Sum128;
 
+use super::folder;
 use super::manifest_reader::{read_list, read_manifest};
 use super::names::table_place;
 use super::partition::partition_of;
@@ -86,9 +88,12 @@ impl Contents {
     /// # Errors
     /// When something is missing or cannot be parsed.
     pub fn read(files: &Files, location: &str) -> Result<Self, Failure> {
-        let bytes = read_file(files, location)?;
+        Self::of(files, location, &read_file(files, location)?)
+    }
+
+    fn of(files: &Files, location: &str, bytes: &[u8]) -> Result<Self, Failure> {
         let metadata: TableMetadata =
-            super::metadata::file::parse(&bytes).map_err(|error| damaged(location, &error.to_string()))?;
+            super::metadata::file::parse(bytes).map_err(|error| damaged(location, &error.to_string()))?;
         let (mut manifests, mut summary_rows) = (Vec::new(), 0);
         if let Some(snapshot) = metadata.current_snapshot() {
             let total =
@@ -101,7 +106,7 @@ impl Contents {
                 manifests.push(ReadManifest::read(&ahead, &metadata, manifest)?);
             }
         }
-        Ok(Self { metadata_hash: Hash256::of(&bytes), metadata, manifests, summary_rows })
+        Ok(Self { metadata_hash: Hash256::of(bytes), metadata, manifests, summary_rows })
     }
 
     /// All data files, manifest by manifest.
@@ -155,7 +160,11 @@ pub fn read_staged(from: &Files, request: &ReadRequest) -> Result<TableReading, 
     if let Some(snapshot) = &request.snapshot {
         return round::read_round(from, request, snapshot, &shape);
     }
-    let contents = Contents::read(from, &request.table.metadata_location)?;
+    let location = &request.table.metadata_location;
+    // A table that its catalog places has no draft.
+    let read = if is_placed(&request.plan.target.location) { folder::read } else { folder::read_unpublished };
+    let bytes = read(from, location).map_err(|error| unread(location, &error))?;
+    let contents = Contents::of(from, location, &bytes)?;
     let mut differences = Differences::default();
     compare_metadata(request, &shape, &contents, &mut differences);
     let files_compared = compare_files(from, request, &shape, &contents, &mut differences)?;
@@ -301,7 +310,7 @@ fn compare_with_store<'a>(
         Some(_) => compare_with_disk(from, file, true),
         None => compare_with_disk(from, file, needs_hash),
     };
-    for sentence in try_side_by_side(&request.plan.target.location, &requested, compare)?.into_iter().flatten() {
+    for sentence in try_side_by_side(&request.table.metadata_location, &requested, compare)?.into_iter().flatten() {
         differences.add(sentence);
     }
     Ok(())
@@ -334,11 +343,15 @@ fn compare_with_disk(from: &Files, file: &StagedFile, content: bool) -> Result<O
 }
 
 fn read_file(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
-    super::folder::read_unpublished(files, location).map_err(|error| match error.kind() {
+    folder::read_unpublished(files, location).map_err(|error| unread(location, &error))
+}
+
+fn unread(location: &str, error: &std::io::Error) -> Failure {
+    match error.kind() {
         std::io::ErrorKind::NotFound => damaged(location, "it is missing"),
         std::io::ErrorKind::InvalidInput => damaged(location, &error.to_string()),
-        _ => failure::of_io("reading table metadata", location, &error),
-    })
+        _ => failure::of_io("reading table metadata", location, error),
+    }
 }
 
 fn damaged(location: &str, why: &str) -> Failure {

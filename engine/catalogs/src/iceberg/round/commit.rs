@@ -13,6 +13,7 @@ use skein_model::round::{HANDOVER_TAG, TagRequest, TargetVersion};
 
 use super::{Head, is_gc_disabled, retention};
 use crate::iceberg::catalog::{Catalog, TableCommit, send_updates};
+use crate::iceberg::head;
 use crate::iceberg::table::{manifests_of, metadata_at, parse, read, spelt, updated};
 
 /// Snapshots that the main branch keeps at most, unless its owners want more. Each makes the metadata file longer, which every reader loads.
@@ -24,9 +25,14 @@ const SNAPSHOTS_KEPT: usize = 100;
 /// `STAGED_FILE_CHANGED` if it can never be sent; when the catalog refuses, or nobody knows whether it applied the commit.
 pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> Result<(), Failure> {
     let staged = &request.staged;
-    let Some(table) = catalog.load_from(&request.name, MetadataSource::Cache)? else { return Ok(()) };
+    let cached = &files.with_metadata_from(MetadataSource::Cache);
+    let table = match &request.loaded {
+        Some(location) => Some(head::load(cached, location.clone())?),
+        None => catalog.load_from(&request.name, MetadataSource::Cache)?,
+    };
+    let Some(table) = table else { return Ok(()) };
     let base = table.metadata_location.clone();
-    let bytes = read(&files.with_metadata_from(MetadataSource::Cache), &base)?;
+    let bytes = read(cached, &base)?;
     let head: Head = parse(&base, &bytes)?;
     if !head.of(&table).accepts_commit_on(&staged.base) {
         return Ok(());
@@ -85,19 +91,20 @@ fn expiring(metadata: &TableMetadata, expired: &[i64]) -> Vec<Value> {
     statistics.chain(expired.iter().map(|id| json!({"action": "remove-snapshots", "snapshot-ids": [id]}))).collect()
 }
 
-/// Expires snapshots, or sets properties and a tag, if the table is still as the request has it. A catalog that refuses the tag gets the properties alone,
+/// Expires snapshots, or sets properties and a tag, on the state that the caller has loaded. A catalog that refuses the tag gets the properties alone,
 /// unless the table returns to an earlier version: only the tag keeps the later rows then.
 ///
 /// # Errors
 /// When the snapshot is gone, the catalog refuses, or nobody knows whether it applied the commit.
 pub fn tag(files: &Files, catalog: &dyn Catalog, request: &TagRequest) -> Result<(), Failure> {
     let TagRequest { name, base, .. } = request;
-    if catalog.load(name)?.is_none_or(|table| table.metadata_location != *base) {
-        return Ok(());
-    }
     let cached = files.with_metadata_from(MetadataSource::Cache);
     let metadata = metadata_at(&cached, base)?;
     if !request.expired.is_empty() {
+        // The caller has deleted files since its load, and a REST commit cannot require that nobody has tagged these snapshots.
+        if catalog.load(name)?.is_none_or(|table| table.metadata_location != *base) {
+            return Ok(());
+        }
         let mut updates = expiring(&metadata, &request.expired);
         if request.removes_tag {
             updates.insert(0, json!({"action": "remove-snapshot-ref", "ref-name": HANDOVER_TAG}));

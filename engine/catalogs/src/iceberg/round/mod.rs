@@ -70,6 +70,7 @@ impl Head {
             marker: self.properties.get(MARKER).cloned(),
             ownership: self.ownership(),
             is_misreported: table.is_misreported,
+            folders: table.folders.clone(),
         }
     }
 

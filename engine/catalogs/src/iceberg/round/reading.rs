@@ -32,7 +32,7 @@ pub fn read_files(files: &Files, request: &ReadFilesRequest, cancel: &Cancel) ->
     let mut readings = readings_that_hold(files, request)?;
     let unread = request.files.iter().filter(|file| !readings.contains_key(&file.location));
     let (hashed, summed): (Vec<_>, Vec<_>) = unread.partition(|file| file.content.is_some());
-    let hashes = try_side_by_side(&request.target.location, &hashed, |file| reader.read(file))?;
+    let hashes = try_side_by_side(&request.metadata_location, &hashed, |file| reader.read(file))?;
     readings.extend(hashed.iter().map(|file| file.location.clone()).zip(hashes));
     // Decoding takes a row group's memory, so these files are decoded one by one.
     let ahead = reading_data_files(files, summed.iter().copied());
@@ -52,7 +52,7 @@ fn readings_that_hold(files: &Files, request: &ReadFilesRequest) -> Result<FileR
         |(file, _)| spelt(files, &file.location),
         |(file, reading), listed| is_listed_as_read(file, reading, listed),
     );
-    let stamps = try_side_by_side(&request.target.location, &unconfirmed, |(file, _)| stamp_of(files, file))?;
+    let stamps = try_side_by_side(&request.metadata_location, &unconfirmed, |(file, _)| stamp_of(files, file))?;
     let mut readings: FileReadings =
         earlier.iter().map(|(file, reading)| (file.location.clone(), (*reading).clone())).collect();
     for ((file, reading), stamp) in unconfirmed.into_iter().zip(stamps) {

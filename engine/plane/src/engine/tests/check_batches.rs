@@ -51,6 +51,7 @@ impl Validation {
             is_draft: true,
             properties: Default::default(),
             base: None,
+            folders: None,
         };
         let table = engine.stage(stage).await.unwrap().table;
         let check = check_request(&plan, &table, &files);

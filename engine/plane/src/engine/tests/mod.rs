@@ -73,6 +73,7 @@ fn inspection(source: &str, target: &str) -> InspectRequest {
         target: name,
         scope: Default::default(),
         reading: Default::default(),
+        known_target: None,
     }
 }
 
@@ -96,6 +97,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         prior: Arc::default(),
         memory_bytes: MEMORY,
         effort: Default::default(),
+        folders: Default::default(),
     };
     let result = engine.run_batch(request).await.unwrap();
     let files = Arc::new(result.files);
@@ -112,6 +114,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         is_draft: false,
         properties: Default::default(),
         base: None,
+        folders: None,
     };
     let table = engine.stage(stage).await.unwrap().table;
     let read = ReadRequest {

@@ -29,6 +29,7 @@ pub(super) async fn of_tables(
         reading: sheet.reading_of(table),
         dataset: table.clone(),
         scope: Default::default(),
+        known_target: None,
     };
     let requests: Vec<InspectRequest> = tables.iter().take(MAX_TABLES).map(request).collect();
     let inspections = stream::iter(requests).map(|request| async move {

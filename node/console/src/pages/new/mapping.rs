@@ -64,6 +64,7 @@ impl Subject {
             target: migration.target.clone(),
             scope: Default::default(),
             reading: policy.spec.reading_of(&migration.dataset),
+            known_target: None,
         };
         let inspection =
             api.core.inspect_for(&policy.metadata.owner, request).await.map_err(|failure| failure.problem)?;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use skein_decisions::commit::{CommitVerdict, GuestState, commit_verdict, guest};
 use skein_decisions::index::RoundRecord;
@@ -94,12 +95,13 @@ impl Worker {
         Halt::GivenUp.into()
     }
 
-    /// The commit of a round to a table that Skein created.
+    /// The commit of a round to a table that Skein created, and that has just been loaded as `head`.
     pub(super) async fn own_snapshot(
         &self,
         output: Output,
         name: TableName,
         staged: StagedRound,
+        head: TargetHead,
     ) -> Result<Effect, WorkError> {
         let plan = self.load_plan().await?;
         let results = self.load_last_results(&plan).await?.into_iter();
@@ -112,6 +114,7 @@ impl Worker {
             connection: self.context.target_connection.clone(),
             name,
             staged,
+            loaded: Some(head.metadata_location),
             files: written.map(|file| file.location).chain(restored).collect(),
             // After the hand-over, the snapshots are the owners'.
             expiry: (!self.context.kind.copies_late())
@@ -125,6 +128,8 @@ impl Worker {
             connection: self.context.target_connection.clone(),
             name: self.context.target.clone(),
             staged,
+            // Others may have committed while the snapshot was staged.
+            loaded: None,
             files: delta.added.iter().map(|file| file.location.clone()).collect(),
             expiry: None,
         }))
@@ -158,16 +163,19 @@ impl<G: Goal<End = ()> + Send> Goal for AfterRejects<'_, G> {
 
     async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<()>, WorkError> {
         let verdict = self.target.judge(worker, sent).await?;
-        if let Verdict::Send(_) = verdict {
-            let record = self.intended.record(worker).await?;
-            Box::pin(worker.guard_intent(record)).await?;
-            if !std::mem::replace(&mut self.has_committed_rejects, true)
-                && let Some(rejects) = IntendedRejects::of(record)
-            {
-                worker.commit(rejects).await?;
-            }
+        if matches!(verdict, Verdict::End(())) || std::mem::replace(&mut self.has_committed_rejects, true) {
+            return Ok(verdict);
         }
-        Ok(verdict)
+        let record = self.intended.record(worker).await?;
+        let was_guarded = worker.run_cells.is_guarded.load(Ordering::Acquire);
+        Box::pin(worker.guard_intent(record)).await?;
+        match IntendedRejects::of(record) {
+            Some(rejects) => worker.commit(rejects).await?,
+            None if was_guarded => return Ok(verdict),
+            None => {}
+        }
+        // Those steps may have taken long, and a commit builds on the load of its verdict.
+        self.target.judge(worker, sent).await
     }
 }
 
@@ -224,23 +232,24 @@ impl Goal for OwnSnapshot {
             .act(|plane| plane.target_head(context.target_connection.clone(), context.target.clone()))
             .await?;
         let repeats = sent.unanswered.is_some() && !self.is_repeated && defects::is(Defect::RoundCommittedTwice);
-        match (commit_verdict(&self.staged, head.as_ref()), &head) {
+        let head = match (commit_verdict(&self.staged, head.as_ref()), head) {
             (CommitVerdict::Committed, Some(head)) if repeats => {
-                (self.staged.base, self.is_repeated) = (head.clone(), true)
+                (self.staged.base, self.is_repeated) = (head.clone(), true);
+                head
             }
             (CommitVerdict::Committed, Some(head)) => {
-                return worker.confirm(Output::Target, Some(&self.staged), head).await.map(Verdict::End);
+                return worker.confirm(Output::Target, Some(&self.staged), &head).await.map(Verdict::End);
             }
             (CommitVerdict::Overtaken, _) | (_, None) => {
                 return Err(Halt::replanned("another writer committed to the table").into());
             }
-            (CommitVerdict::Send, _) => {}
-        }
+            (CommitVerdict::Send, Some(head)) => head,
+        };
         if let Some(failure) = &sent.unsendable {
             return Err(worker.give_up(failure));
         }
-        worker.require_open_round(head.as_ref())?;
-        Ok(Verdict::Send(worker.own_snapshot(Output::Target, context.target.clone(), self.staged.clone()).await?))
+        worker.require_open_round(Some(&head))?;
+        Ok(Verdict::Send(worker.own_snapshot(Output::Target, context.target.clone(), self.staged.clone(), head).await?))
     }
 }
 

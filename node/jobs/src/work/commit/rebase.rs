@@ -50,6 +50,7 @@ impl Worker {
             is_draft: false,
             properties: Default::default(),
             base: None,
+            folders: None,
         };
         let table = self.core.act(|plane| plane.stage(request)).await?.table;
         let request = ReplaceRequest { connection, name, expected, replacement: Some(table.metadata_location) };

@@ -46,7 +46,9 @@ impl Goal for IntendedRejects {
             return Ok(match commit_verdict(staged, Some(&head)) {
                 CommitVerdict::Committed => Verdict::End(worker.confirm(Output::Rejects, Some(staged), &head).await?),
                 CommitVerdict::Send if sent.unsendable.is_some() => return Err(Halt::GivenUp.into()),
-                CommitVerdict::Send => Verdict::Send(worker.own_snapshot(Output::Rejects, name, staged.clone()).await?),
+                CommitVerdict::Send => {
+                    Verdict::Send(worker.own_snapshot(Output::Rejects, name, staged.clone(), head).await?)
+                }
                 CommitVerdict::Overtaken => {
                     return Err(Halt::replanned("another writer committed to the table of rejects").into());
                 }

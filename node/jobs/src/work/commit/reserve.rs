@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use skein_decisions::guard;
 use skein_decisions::machine::reserving::{ReserveVerdict, reserve_verdict};
+use skein_ledger::migration::RunKind;
 use skein_model::data_plane::{Failure, LoadedTable, ReplaceRequest, Reservation, ReserveRequest};
 use skein_model::plan::change::is_placed;
 use skein_model::plan::{Plan, PlanTarget};
@@ -17,12 +18,13 @@ impl Worker {
         let reserve = || async {
             let fence = self.context.fence;
             let first_run = self.migration()?.earlier.map_or(fence.run, |earlier| earlier.first_run);
+            let expects_free_name = self.context.kind == RunKind::First && first_run == fence.run;
             let plans = [plan.base().is_none().then(|| plan.clone()), plan.of_rejects().map(Arc::new)];
             for plan in plans {
                 let Some(plan) = plan.filter(|plan| is_placed(&plan.target.location)) else { continue };
                 let reservation =
                     Reservation::of(fence.migration, self.context.created_at, first_run, fence.run, &plan.target);
-                self.commit(Reserved(ReserveRequest { plan, reservation })).await?;
+                self.commit(Reserved { request: ReserveRequest { plan, reservation }, expects_free_name }).await?;
             }
             Ok::<(), WorkError>(())
         };
@@ -66,25 +68,33 @@ fn drop_table(table: &PlanTarget, expected: String) -> Verdict<()> {
 }
 
 /// The name with a table that the run may write to.
-struct Reserved(ReserveRequest);
+struct Reserved {
+    request: ReserveRequest,
+    /// A creation fails if the name is taken, so it needs no load first where it is likely to succeed.
+    expects_free_name: bool,
+}
 
 impl Goal for Reserved {
     type End = ();
 
     async fn judge(&mut self, worker: &Worker, _: &Sent) -> Result<Verdict<()>, WorkError> {
-        let table = &self.0.plan.target;
+        if std::mem::take(&mut self.expects_free_name) {
+            return Ok(Verdict::Send(Effect::Reserve(self.request.clone())));
+        }
+        let table = &self.request.plan.target;
         let found = worker.load_table(table).await?;
         let earlier = worker.context.tombstone.as_ref();
-        Ok(match reserve_verdict(&self.0.reservation, &table.name, found.as_ref(), earlier, worker.core.now())? {
+        Ok(match reserve_verdict(&self.request.reservation, &table.name, found.as_ref(), earlier, worker.core.now())? {
             ReserveVerdict::Ready => {
                 if let Some(found) = found {
-                    let plan = &self.0.plan;
+                    let plan = &self.request.plan;
                     guard::check_placement(plan, &found.metadata_location, &worker.core.surroundings(plan))
                         .map_err(Failure::permanent)?;
+                    worker.run_cells.note_folders(&table.name, found.folders.as_ref());
                 }
                 Verdict::End(())
             }
-            ReserveVerdict::Create => Verdict::Send(Effect::Reserve(self.0.clone())),
+            ReserveVerdict::Create => Verdict::Send(Effect::Reserve(self.request.clone())),
             ReserveVerdict::Drop(expected) => drop_table(table, expected),
             ReserveVerdict::Wait(problem) => return Err(WorkError::Later(problem)),
         })

@@ -76,6 +76,7 @@ impl Worker {
             }
             None => return Ok(RoundStart::TableGone(table_dropped(&published.name))),
         };
+        self.run_cells.note_folders(&index.rules.target.name, base.folders.as_ref());
         let settled = match round.settled {
             Some(blob) => {
                 Some(core.document::<Settled>("the settled partitions", blob).await?.partitions.into_iter().collect())

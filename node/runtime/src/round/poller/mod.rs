@@ -71,6 +71,8 @@ struct Poll {
     is_busy: bool,
     /// A table that is not followed is polled only in a quiet time. No later poll would clear an outage or a problem of it.
     is_followed: bool,
+    /// Whether this poll directly follows the publication of a new table, which has just loaded and confirmed that table.
+    follows_publication: bool,
 }
 
 impl Poll {
@@ -94,6 +96,9 @@ impl Poll {
             committed_at: migration.committed_at?,
             is_busy: !migration.can_open_round() || state.is_frozen(migration),
             is_followed: state.follows(migration),
+            follows_publication: following.is_none()
+                && migration.as_guest().is_none()
+                && core.now() < migration.committed_at? + queue::RECENT_MILLIS,
         })
     }
 
@@ -208,15 +213,7 @@ impl Poll {
             known_version.as_ref(),
         )
         .await?;
-        let head = self.published.head(core).await?;
-        if let Some(head) = &head {
-            self.published.require_metadata(core, head).await?;
-        }
-        let is_target_known = head.is_some_and(|head| {
-            self.published.is_as_recorded(&head)
-                && !head.is_misreported
-                && self.published.forgotten_handover(core, &head).is_none()
-        });
+        let is_target_known = self.follows_publication || self.is_target_known(core).await?;
         if !is_target_known {
             core.require_lake(&self.published.connection).await?;
         }
@@ -231,6 +228,15 @@ impl Poll {
             found.as_of = found.as_of.min(in_step_at);
         }
         Ok(found)
+    }
+
+    /// Whether the table is as the ledger has recorded it.
+    async fn is_target_known(&self, core: &Core) -> Result<bool, FollowError> {
+        let Some(head) = self.published.head(core).await? else { return Ok(false) };
+        self.published.require_metadata(core, &head).await?;
+        Ok(self.published.is_as_recorded(&head)
+            && !head.is_misreported
+            && self.published.forgotten_handover(core, &head).is_none())
     }
 
     async fn store_in_pages(&self, core: &Core, index: TableIndex) -> Result<(), DocumentError> {

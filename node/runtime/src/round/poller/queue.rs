@@ -25,7 +25,7 @@ const LONGEST_PAUSE_MILLIS: u64 = 60_000;
 /// The first polls of a new owner are spread over this time.
 const FIRST_POLL_MILLIS: u64 = 60_000;
 /// A table that was published or resumed within this time is polled at once.
-const RECENT_MILLIS: u64 = 10_000;
+pub(super) const RECENT_MILLIS: u64 = 10_000;
 /// A poll is put off by this time while the node may not run it, or its source has no room.
 const DELAY_MILLIS: u64 = 1_000;
 

@@ -57,6 +57,7 @@ pub(crate) fn head(inner: &Inner, name: &Name) -> Option<TargetHead> {
             has_commits: history.commit != Commit::Creation,
         },
         is_misreported: inner.misreports,
+        folders: None,
     })
 }
 

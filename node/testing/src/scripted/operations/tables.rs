@@ -41,7 +41,7 @@ pub(crate) fn target_state(inner: &Inner, name: &Name) -> TargetState {
 }
 
 pub(crate) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspection, Failure> {
-    let InspectRequest { connection, dataset, target_connection, target, scope, reading } = request;
+    let InspectRequest { connection, dataset, target_connection, target, scope, reading, known_target } = request;
     let existing = inner.table(&(connection.clone(), dataset.clone()));
     let source = inner.source(&dataset);
     let inspection = Inspection {
@@ -63,7 +63,7 @@ pub(crate) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         problems: Vec::new(),
         notes: Default::default(),
         omissions: inner.losses.get(&dataset).cloned().unwrap_or_default(),
-        target: target_state(inner, &(target_connection, target)),
+        target: known_target.unwrap_or_else(|| target_state(inner, &(target_connection, target))),
         dataset,
         inputs: Default::default(),
         view: None,
@@ -226,6 +226,7 @@ pub(crate) fn load(inner: &Inner, name: &Name) -> Result<Option<LoadedTable>, Fa
         tombstone: table.tombstone,
         placement,
         is_misreported: inner.misreports,
+        folders: None,
     }))
 }
 

@@ -202,7 +202,7 @@ impl Ownership {
 
 pub(crate) const SCHEME: &str = "catalog://";
 
-/// The location that plans give such a table. The data plane asks the catalog for the real one whenever it writes.
+/// The location that plans give such a table. The data plane replaces it by the real one whenever it writes.
 #[must_use]
 pub fn placed_location(connection: &ConnectionName, name: &TableName) -> String {
     format!("{SCHEME}{connection}/{name}")

@@ -18,6 +18,7 @@ use skein_engine_storage::io_runtime::IoRuntime;
 use skein_model::connection::{CatalogAbilities, CloudLogin, IcebergTarget, RestCatalog as Config, StorageOptions};
 use skein_model::data_plane::{
     Class, Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
+    TableFolders,
 };
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
@@ -30,7 +31,7 @@ use crate::iceberg::names::table_place;
 use client::{Answer, Client, Effect};
 use endpoints::Endpoint;
 use namespace::make_namespace;
-use vending::{Located, is_below, staging, vacate};
+use vending::{Located, is_below, separate_folders, staging, vacate};
 
 mod abilities;
 mod client;
@@ -291,9 +292,16 @@ impl Catalog for RestCatalog {
         Ok(())
     }
 
+    fn note_folders(&self, name: &TableName, folders: &TableFolders) {
+        for folder in separate_folders(&folders.location, folders.data.as_ref()) {
+            self.files.note_table(name, folder, self.aws_storage.as_ref());
+        }
+    }
+
     fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
         // A table that was registered before `managedLocations` was set is still rolled back by a tombstone.
-        if self.places_tables()? && !head::load(&self.files, request.metadata_location.clone())?.tombstone {
+        let cached = self.files.with_metadata_from(MetadataSource::Cache);
+        if self.places_tables()? && !head::load(&cached, request.metadata_location.clone())?.tombstone {
             return self.fill_reservation(request);
         }
         if let Some(tombstone) = &request.replacing

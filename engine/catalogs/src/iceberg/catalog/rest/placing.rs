@@ -1,33 +1,42 @@
 //! Publishing in a REST catalog that chooses its tables' locations: create, then commit.
 
 use serde_json::{Value, json};
-use skein_engine_storage::failure::{OrFailure, internal};
+use skein_engine_storage::files::MetadataSource;
 use skein_model::data_plane::{Class, Failure, RegisterRequest, Registered, ReserveRequest};
 use skein_model::ids::TableName;
 
 use super::client::{Answer, Effect};
 use super::namespace::make_namespace;
 use super::{RestCatalog, table_path};
-use crate::iceberg::catalog::Catalog;
 use crate::iceberg::catalog::trial::SCRATCH;
-use crate::iceberg::metadata::file;
-use crate::iceberg::names::{lost_reservation, table_place};
+use crate::iceberg::names::lost_reservation;
 use crate::iceberg::placed::{creation, depends_on_numbering, filling, flatten, is_renumbered};
-use crate::iceberg::table::spelt;
+use crate::iceberg::table::{parse, read_decoded, spelt};
 
 impl RestCatalog {
     pub(super) fn create(&self, request: &ReserveRequest) -> Result<(), Failure> {
+        match self.create_in_namespace(request) {
+            // Catalogs report a missing namespace in different ways.
+            Ok(Answer::NotFound(_)) | Err(Failure { class: Class::Permanent, .. }) => {
+                make_namespace(&self.client, &request.plan.target.name.database)?;
+                self.outcome_of(self.create_in_namespace(request)?)
+            }
+            answer => self.outcome_of(answer?),
+        }
+    }
+
+    fn create_in_namespace(&self, request: &ReserveRequest) -> Result<Answer, Failure> {
         let database = &request.plan.target.name.database;
-        make_namespace(&self.client, database)?;
         let mut body = creation(request)?;
         if depends_on_numbering(&body) && self.renumbers_columns(database, &body)? {
             flatten(&mut body);
         }
-        self.change(&["namespaces", database, "tables"], &body)
+        self.client.post(&["namespaces", database, "tables"], &body, Effect::Changes)
     }
 
     /// Stages the creation, which creates nothing. If the catalog does not tell, `filling` refuses ids that have moved.
     fn renumbers_columns(&self, database: &str, creation: &Value) -> Result<bool, Failure> {
+        make_namespace(&self.client, database)?;
         let mut body = creation.clone();
         body["name"] = json!(SCRATCH);
         body["stage-create"] = json!(true);
@@ -40,14 +49,12 @@ impl RestCatalog {
         }
     }
 
-    /// A free name stays free: the staged files belong to the folder of a table that was dropped.
+    /// A free name stays free: the staged files belong to the folder of a table that was dropped. The commit requires the uuid of
+    /// the reservation that the caller has loaded, so it fails on any table that has taken the name since.
     pub(super) fn fill_reservation(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
         let name = &request.name;
-        let found = self.load(name)?.ok_or_else(|| lost_reservation(name, "it is gone"))?;
-        if request.replacing.as_ref() != Some(&found.metadata_location) {
-            return Ok(Registered::NameTaken);
-        }
-        self.fill(name, &found.metadata_location, &request.metadata_location).map(|()| Registered::Now)
+        let reservation = request.replacing.as_ref().ok_or_else(|| lost_reservation(name, "it is gone"))?;
+        self.fill(name, reservation, &request.metadata_location).map(|()| Registered::Now)
     }
 
     /// Commits the snapshot of the metadata file `location` to the table whose metadata file is `base`.
@@ -62,11 +69,11 @@ impl RestCatalog {
             ));
         }
         let body = filling(&present, &staged, location).map_err(|why| lost_reservation(name, why))?;
-        self.change(&table_path(name), &body)
+        self.outcome_of(self.client.post(&table_path(name), &body, Effect::Changes)?)
     }
 
-    fn change(&self, path: &[&str], body: &Value) -> Result<(), Failure> {
-        match self.client.post(path, body, Effect::Changes)? {
+    fn outcome_of(&self, change: Answer) -> Result<(), Failure> {
+        match change {
             Answer::Ok(_) => Ok(()),
             // An earlier attempt may have won. The caller loads the table next.
             Answer::NotFound(why) | Answer::Conflict(why) => Err(Failure::unknown(self.client.unavailable(&why))),
@@ -74,8 +81,7 @@ impl RestCatalog {
     }
 
     fn document(&self, location: &str) -> Result<Value, Failure> {
-        const DOING: &str = "reading a table's metadata";
-        let bytes = self.files.read(&table_place(location)?).or_failure(DOING, location)?;
-        file::parse(&bytes).map_err(|error| internal(DOING, format!("{location}: {error}")))
+        let cached = self.files.with_metadata_from(MetadataSource::Cache);
+        read_decoded(&cached, location, |bytes| parse(location, bytes))
     }
 }

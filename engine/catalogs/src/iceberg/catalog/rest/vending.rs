@@ -100,12 +100,15 @@ pub(super) struct Located {
     properties: Option<BTreeMap<String, String>>,
 }
 
+/// A table's location, and the folder of its data files if that is elsewhere.
+pub(super) fn separate_folders<'a>(location: &'a str, data: Option<&'a String>) -> impl Iterator<Item = &'a str> {
+    let apart = data.map(String::as_str).filter(|data| !is_below(data, location));
+    std::iter::once(location).chain(apart).map(|folder| folder.trim_end_matches('/'))
+}
+
 impl Located {
-    /// The table's location, and the folder of its data files if that is elsewhere.
     pub(super) fn folders(&self) -> impl Iterator<Item = &str> {
-        let data = self.properties.as_ref().and_then(|properties| properties.get(DATA_PATH));
-        let apart = data.filter(|data| !is_below(data, &self.location));
-        std::iter::once(&self.location).chain(apart).map(|folder| folder.trim_end_matches('/'))
+        separate_folders(&self.location, self.properties.as_ref().and_then(|properties| properties.get(DATA_PATH)))
     }
 
     fn has_folder(&self, location: &str) -> bool {
