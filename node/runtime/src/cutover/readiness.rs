@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
-use skein_model::connection::{AbilitiesRequest, Ability};
+use skein_model::connection::Ability;
 use skein_model::data_plane::{Failure, SelectRequest};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
@@ -20,8 +20,9 @@ use crate::core::Core;
 use crate::planning::drift;
 use crate::published::Published;
 
+/// Documents of the ledger that are read at once.
 const READS_AT_ONCE: usize = 8;
-const ENTRIES_PER_CALL: usize = 50;
+const ENTRIES_PER_CALL: usize = 10;
 /// A page shows facts that were read this long ago.
 const FACTS_KEPT: Duration = Duration::from_secs(300);
 
@@ -57,25 +58,42 @@ pub async fn views(core: &Core, connection: &ConnectionName, freshness: Freshnes
     Ok(views)
 }
 
-async fn entries(
+/// The entries of the tables' sources, as far as they can be read.
+pub async fn entries(
     core: &Core,
     connection: &ConnectionName,
-    names: Vec<TableName>,
+    tables: &[ReadinessTable],
     freshness: Freshness,
-) -> Vec<(TableName, EntryFacts)> {
-    match freshness.ask(core.act(|plane| plane.entries(connection.clone(), names.clone()))).await {
-        Ok(entries) => names.into_iter().zip(entries).collect(),
-        Err(why) => {
-            tracing::warn!(%connection, why, "the entries of tables cannot be read");
-            Vec::new()
+) -> BTreeMap<TableName, EntryFacts> {
+    let names: Vec<TableName> = tables.iter().flat_map(|table| &table.datasets).cloned().collect();
+    let parts: Vec<Vec<TableName>> = names.chunks(ENTRIES_PER_CALL).map(<[TableName]>::to_vec).collect();
+    let read = |names: Vec<TableName>| async move {
+        let call = core.act(|plane| plane.entries(connection.clone(), names.clone()));
+        match freshness.ask(core.budget.run_for_caller(connection, call)).await {
+            Ok(entries) => names.into_iter().zip(entries).collect(),
+            Err(why) => {
+                tracing::warn!(%connection, why, "the entries of tables cannot be read");
+                BTreeMap::new()
+            }
         }
-    }
+    };
+    stream::iter(parts).map(read).buffered(core.budget.size()).concat().await
 }
 
 /// Whether the catalog takes commits to each of these tables that is published.
 pub async fn commits(core: &Core, ids: Vec<MigrationId>, freshness: Freshness) -> BTreeMap<MigrationId, Ability> {
     let answers = stream::iter(ids).map(|id| async move { Some((id, takes_commits(core, id, freshness).await?)) });
-    answers.buffered(READS_AT_ONCE).filter_map(std::future::ready).collect().await
+    answers.buffered(core.budget.size()).filter_map(std::future::ready).collect().await
+}
+
+/// The catalog's answer about the first published table, which stands for all of them. A cut-over's verification asks about each.
+pub async fn commits_by_first(core: &Core, ids: &[MigrationId], freshness: Freshness) -> BTreeMap<MigrationId, Ability> {
+    for first in ids {
+        if let Some(answer) = takes_commits(core, *first, freshness).await {
+            return ids.iter().map(|id| (*id, answer.clone())).collect();
+        }
+    }
+    BTreeMap::new()
 }
 
 async fn takes_commits(core: &Core, id: MigrationId, freshness: Freshness) -> Option<Ability> {
@@ -85,13 +103,48 @@ async fn takes_commits(core: &Core, id: MigrationId, freshness: Freshness) -> Op
     if let Some((_, commits)) = known.filter(|(at, _)| freshness == Freshness::Recent && now < *at + FACTS_KEPT) {
         return Some(commits);
     }
-    let request = AbilitiesRequest { connection: table.connection, name: table.name, new_format: None };
-    match freshness.ask(core.act(|plane| plane.abilities(request))).await {
-        Ok(found) => {
-            core.readiness.lock().commits.insert(id, (now, found.commits.clone()));
-            Some(found.commits)
+    match freshness.ask(core.budget.run_for_caller(&table.connection, table.takes_commits(core))).await {
+        Ok(commits) => {
+            core.readiness.lock().commits.insert(id, (now, commits.clone()));
+            Some(commits)
         }
         Err(why) => Some(Ability::Unknown(why)),
+    }
+}
+
+/// The answers of a policy's source and catalog about some tables.
+pub struct ServiceFacts {
+    /// As [`entries`] gives them.
+    pub entries: BTreeMap<TableName, EntryFacts>,
+    /// As [`views`] gives them.
+    pub views: Result<Arc<SourceViews>, String>,
+    /// As [`commits`] gives them.
+    pub commits: BTreeMap<MigrationId, Ability>,
+}
+
+impl ServiceFacts {
+    /// The readiness of these tables, or of some of them. It asks no service. The list is empty without a table.
+    pub async fn judge(&self, core: &Core, policy: &Policy, tables: &[ReadinessTable], freshness: Freshness) -> Readiness {
+        if tables.is_empty() {
+            return Readiness::default();
+        }
+        let connection = &policy.spec.source.connection;
+        let column_types = match &self.views {
+            Ok(views) if policy.spec.renames() => types_under_trino_views(core, tables, views, freshness).await,
+            _ => BTreeMap::new(),
+        };
+        let facts = ReadinessFacts {
+            policy,
+            source: core.config.connections.get(connection),
+            rules: core.config.rules_of(connection),
+            target: core.config.connections.get(&policy.spec.target.connection),
+            views: self.views.as_deref().map_err(String::as_str),
+            entries: &self.entries,
+            column_types: &column_types,
+            commits: &self.commits,
+            now: core.now(),
+        };
+        core.ledger.read(|state| Readiness::of(state, &facts, tables))
     }
 }
 
@@ -101,27 +154,14 @@ pub async fn judge(core: &Core, policy: &Policy, tables: &[ReadinessTable], fres
         return Readiness::default();
     }
     let connection = &policy.spec.source.connection;
-    let names: Vec<TableName> = tables.iter().flat_map(|table| &table.datasets).cloned().collect();
-    let parts: Vec<Vec<TableName>> = names.chunks(ENTRIES_PER_CALL).map(<[TableName]>::to_vec).collect();
-    let entries = stream::iter(parts).map(|names| entries(core, connection, names, freshness)).buffered(READS_AT_ONCE);
-    let (entries, views) = futures::future::join(entries.concat(), views(core, connection, freshness)).await;
-    let commits = commits(core, tables.iter().filter_map(|table| table.migration).collect(), freshness).await;
-    let column_types = match &views {
-        Ok(views) if policy.spec.renames() => types_under_trino_views(core, tables, views, freshness).await,
-        _ => BTreeMap::new(),
-    };
-    let facts = ReadinessFacts {
-        policy,
-        source: core.config.connections.get(connection),
-        rules: core.config.rules_of(connection),
-        target: core.config.connections.get(&policy.spec.target.connection),
-        views: views.as_deref().map_err(String::as_str),
-        entries: &BTreeMap::from_iter(entries),
-        column_types: &column_types,
-        commits: &commits,
-        now: core.now(),
-    };
-    core.ledger.read(|state| Readiness::of(state, &facts, tables))
+    let ids: Vec<MigrationId> = tables.iter().filter_map(|table| table.migration).collect();
+    let (entries, views, commits) = futures::future::join3(
+        entries(core, connection, tables, freshness),
+        views(core, connection, freshness),
+        commits_by_first(core, &ids, freshness),
+    )
+    .await;
+    ServiceFacts { entries, views, commits }.judge(core, policy, tables, freshness).await
 }
 
 async fn types_under_trino_views(

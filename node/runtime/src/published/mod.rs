@@ -18,7 +18,7 @@ pub use follow_error::FollowError;
 
 use skein_decisions::ownership::owners;
 use skein_ledger::Migration;
-use skein_model::connection::is_object;
+use skein_model::connection::{AbilitiesRequest, Ability, is_object};
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, Run, TableName, TableUuid};
@@ -91,6 +91,12 @@ impl Published {
             return Ok(());
         }
         core.act(|plane| plane.require_metadata(head.metadata_location.clone())).await
+    }
+
+    /// Whether the catalog accepts commits to the table. The probe changes nothing.
+    pub async fn takes_commits(&self, core: &Core) -> Result<Ability, Failure> {
+        let request = AbilitiesRequest { connection: self.connection.clone(), name: self.name.clone(), new_format: None };
+        Ok(core.act(|plane| plane.abilities(request)).await?.commits)
     }
 
     /// The problem that forbids every change, if the table was handed over and the ledger does not know.

@@ -573,8 +573,14 @@ impl TargetCatalog for ScriptedPlane {
         self.call(Call::Replace, Some(&request.name), commit).await
     }
 
-    async fn abilities(&self, _: AbilitiesRequest) -> Result<CatalogAbilities, Failure> {
-        Ok(CatalogAbilities::all(Ability::Present))
+    async fn abilities(&self, request: AbilitiesRequest) -> Result<CatalogAbilities, Failure> {
+        let mut found = CatalogAbilities::all(Ability::Present);
+        if request.new_format.is_none()
+            && let Err(failure) = self.call(Call::ProbeCommit, Some(&request.name), |_, _| Ok(())).await
+        {
+            found.commits = Ability::Missing(failure.problem.why);
+        }
+        Ok(found)
     }
 
     async fn tag(&self, request: TagRequest) -> Result<(), Failure> {

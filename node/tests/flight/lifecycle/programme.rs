@@ -11,7 +11,7 @@ use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
 use skein_protocol::consumers::{JudgedScan, SeenCommits};
 use skein_testing::scripted::{Call, Change, Effect, Fault};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::failures::problem;
 use crate::support::browser::{Browser, token};
@@ -269,5 +269,53 @@ fn the_readiness_of_a_dry_run_leaves_out_the_skipped_tables() {
             let preview = site.post("/v1/cutovers", asked.to_string()).await;
             assert_eq!(preview["readiness"].to_string().contains("db.b"), !skips, "{preview:#}");
         }
+    });
+}
+
+#[test]
+fn a_cutover_of_many_tables_in_a_slow_catalog_is_requested_at_once_and_probes_each_table_once() {
+    simulate(async {
+        let names = Vec::from_iter((0..100).map(|number| format!("t{number}")));
+        let site = followed(&Vec::from_iter(names.iter().map(String::as_str))).await;
+        let ids = Vec::from_iter(names.iter().map(|name| site.id(name)));
+        let delay = Duration::from_secs(10);
+        site.world.fault(Fault::always(Call::ProbeCommit, Effect::Slow(delay)));
+        let before = site.world.calls(Call::ProbeCommit);
+
+        let began = Instant::now();
+        let dry_run = site.post("/v1/cutovers", json!({ "migrations": ids, "dryRun": true }).to_string()).await;
+        assert_eq!(dry_run["summary"], "it can begin");
+        assert!(began.elapsed() < 6 * delay, "the dry run took {:?}", began.elapsed());
+        assert_eq!(site.world.calls(Call::ProbeCommit) - before, 100);
+
+        let began = Instant::now();
+        site.post("/v1/cutovers", json!({ "migrations": ids }).to_string()).await;
+        assert!(began.elapsed() < 5 * delay, "the request took {:?}", began.elapsed());
+        site.until("the tables are verified", |state| state.cutovers()[&1].step == CutoverStep::Stop).await;
+        assert_eq!(site.world.calls(Call::ProbeCommit) - before, 100 + 1 + 100);
+    });
+}
+
+#[test]
+fn a_table_that_takes_no_commit_aborts_its_cutover_before_the_stop_or_is_skipped() {
+    simulate(async {
+        let site = followed(&["a", "b"]).await;
+        let ids = [site.id("a"), site.id("b")];
+        // The request itself probes the table with the least id.
+        let (accepted, refused) = if ids[0] < ids[1] { ("a", "b") } else { ("b", "a") };
+        let refusal = Effect::Fail(Failure::permanent(problem(Code::Io)));
+        site.world.fault(Fault::always(Call::ProbeCommit, refusal).of(&table(refused)));
+
+        post(&site, "/v1/cutovers", json!({ "migrations": ids })).await;
+        let aborted = site.get("/v1/cutovers/1").await;
+        assert_eq!(aborted["step"], "aborted");
+        let why = aborted["problem"]["why"].as_str().unwrap();
+        assert!(why.starts_with(&format!("db.{refused}: ")), "{why}");
+        assert!(why.contains("the catalog takes no commit to the table"), "{why}");
+        assert!(site.node.read(|state| !state.cutovers()[&1].began.contains_key(&CutoverStep::Stop)));
+
+        let begun = site.post("/v1/cutovers", json!({ "migrations": ids, "skipBlocked": true }).to_string()).await;
+        assert_eq!(each(&begun["tables"], "dataset"), json!([format!("db.{accepted}")]));
+        assert_eq!(each(&begun["skipped"], "dataset"), json!([format!("db.{refused}")]));
     });
 }

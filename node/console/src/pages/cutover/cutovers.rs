@@ -229,11 +229,13 @@ pub(crate) async fn request(
         commits: commits::confirmed(fields),
         accepted_window: fields.has(ACCEPTED_WINDOW).then(|| fields.one(ACCEPTED_WINDOW).replace("\r\n", "\n")),
         skip_blocked: fields.has(SKIP_BLOCKED),
+        quick: dry_run,
         reason: fields.one("reason").to_owned(),
     };
     let mut cutover = cutovers::request(api, &visitor.caller, asked.clone()).await?;
-    if dry_run && cutover.window.is_some() {
+    if dry_run {
         asked.accepted_window.clone_from(&cutover.window);
+        asked.quick = false;
         cutover = cutovers::request(api, &visitor.caller, asked.clone()).await?;
     }
     if dry_run && cutover.problem.is_some() {

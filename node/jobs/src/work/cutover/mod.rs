@@ -14,6 +14,7 @@ use skein_node_runtime::core::DocumentError;
 use skein_node_runtime::cutover::revert::{CheckedRevert, check};
 use skein_node_runtime::cutover::run_command;
 use skein_node_runtime::published::Published;
+use skein_protocol::readiness::commit_obstacle;
 
 use super::commit::Reverting;
 use super::error::WorkError;
@@ -58,16 +59,21 @@ impl Worker {
         self.core.act(|plane| plane.change_entry(request)).await
     }
 
-    /// Prepares the swap of names during a cut-over's first verification. If the swap would fail, the returned entry refuses
-    /// the verification, and the leader gives the cut-over up before any writer is stopped.
-    pub(in crate::work) async fn prepare_swap(
+    /// Probes the commit of the tag, and prepares the swap of names, during a cut-over's first verification. If either would fail,
+    /// the returned entry refuses the verification, and the leader gives the cut-over up before any writer is stopped.
+    pub(in crate::work) async fn prepare_hand_over(
         &self,
         migration: &Migration,
         published: &Published,
         index: &TableIndex,
     ) -> Result<Option<Entry>, Failure> {
-        let is_due = self.swaps_names(migration) && self.cutover_step(migration) == Some(CutoverStep::Verify);
-        if !is_due || index.rules.obstacle_to_rename().is_some() {
+        if self.cutover_step(migration) != Some(CutoverStep::Verify) {
+            return Ok(None);
+        }
+        if let Some(problem) = commit_obstacle(&published.takes_commits(&self.core).await?) {
+            return Ok(Some(self.task_refused(problem)));
+        }
+        if !self.swaps_names(migration) || index.rules.obstacle_to_rename().is_some() {
             return Ok(None);
         }
         match self.change_entry(published, &index.rules.source.connection, EntryChange::PrepareSwap).await {

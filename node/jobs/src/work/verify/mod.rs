@@ -69,7 +69,7 @@ impl Worker {
             let obstacle = others.problem(&planner);
             return self.end_verification(migration, findings, depth, obstacle).await;
         }
-        if let Some(refusal) = self.prepare_swap(migration, published, index).await? {
+        if let Some(refusal) = self.prepare_hand_over(migration, published, index).await? {
             return Ok(refusal);
         }
         if depth == Depth::Full && planner.is_upsert() && migration.earlier.is_some() {

@@ -35,6 +35,8 @@ pub enum Call {
     Register,
     /// `load`
     Load,
+    /// `abilities` of a published table. A failure is the catalog's refusal to commit.
+    ProbeCommit,
     /// `stage_tombstone`
     StageTombstone,
     /// `cover_folder`
@@ -59,7 +61,7 @@ impl Call {
         match self {
             Self::Select | Self::Inspect | Self::ListSource => Activity::Source,
             Self::RunBatch | Self::RunCheck => Activity::Cpu,
-            Self::Register | Self::Load | Self::Replace => Activity::Catalog,
+            Self::Register | Self::Load | Self::ProbeCommit | Self::Replace => Activity::Catalog,
             Self::SparkSession | Self::SparkStatement => Activity::Engine,
             Self::Stage
             | Self::ReadStaged

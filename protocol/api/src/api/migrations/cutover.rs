@@ -34,6 +34,10 @@ pub struct CutoverRequest {
     /// Leave out the tables that would keep it from beginning, or that cannot be compared with their sources.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub skip_blocked: bool,
+    /// Ask the catalog and the metastore about the first table only, also in a dry run and with `skipBlocked`. The cut-over's
+    /// verification checks every table before any writer is stopped.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub quick: bool,
     /// Why, for the history.
     pub reason: String,
 }

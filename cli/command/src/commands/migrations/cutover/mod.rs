@@ -64,19 +64,25 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         dry_run: true,
         ignore_writers: arguments.ignore_writers,
         skip_blocked: arguments.skip_blocked,
+        quick: true,
         reason: arguments.reason.clone(),
         ..CutoverRequest::default()
     };
     let mut preview: CutoverView = client.post("/v1/cutovers", &request)?;
+    let first_request = request.clone();
     request.commits = commits::seen(&preview.scans);
-    if !request.commits.heads.is_empty() {
-        preview = client.post("/v1/cutovers", &request)?;
-    }
     // A person at a terminal accepts the window with the one question below.
     let may_ask = is_dialogue() && !arguments.yes && !arguments.dry_run;
-    if preview.window.is_some() && (arguments.window_only || may_ask) {
+    if arguments.window_only || may_ask {
         request.accepted_window.clone_from(&preview.window);
+    }
+    // Every table is probed only for a checklist that is shown, or to find the tables that are left out.
+    request.quick = arguments.yes && !arguments.dry_run && !arguments.skip_blocked;
+    if request != first_request {
         preview = client.post("/v1/cutovers", &request)?;
+    }
+    if request.quick && preview.problem.is_some() {
+        preview = client.post("/v1/cutovers", &CutoverRequest { quick: false, ..request.clone() })?;
     }
     preview.skipped.extend(skipped.into_iter().map(left_out));
     // A table that has become ready since the preview stays out: nobody expects its writers to be stopped.
@@ -110,7 +116,7 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     require_consent(&format!("cut over {}{code}{}?", subject(&tables), window.unwrap_or_default()), arguments.yes)?;
     let migrations = ids(&tables);
     let mut cutover: CutoverView =
-        client.post("/v1/cutovers", &CutoverRequest { migrations, dry_run: false, ..request })?;
+        client.post("/v1/cutovers", &CutoverRequest { migrations, dry_run: false, quick: true, ..request })?;
     if may_ask && cutover.allowed.contains(&CutoverDecision::Approve) {
         // This person has just agreed to the same cut-over.
         let approved = send_checked(client, cutover.number, CutoverDecision::Approve, arguments)?;

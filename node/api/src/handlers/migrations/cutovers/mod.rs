@@ -16,13 +16,14 @@ use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{EntryChange, EntryRequest};
 use skein_model::source::with_window;
-use skein_node_runtime::cutover::readiness::{self, Freshness};
+use skein_node_runtime::cutover::readiness::{self, Freshness, ServiceFacts};
 use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::published::Published;
+use skein_policy::{Policy, ReadinessKey};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
 use skein_protocol::consumers::CodeGate;
 use skein_protocol::next_step;
-use skein_protocol::readiness::{commit_obstacle, rename_obstacle, source_obstacle};
+use skein_protocol::readiness::{ReadinessTable, commit_obstacle, rename_obstacle, source_obstacle};
 
 use super::actions::MAX_ITEMS;
 use super::{Api, ApiError, Caller};
@@ -32,8 +33,6 @@ use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::visible_policy;
 use blockers::{check_confirmation, check_request};
 use skein_node_runtime::core::recording;
-
-const CHECKED_AT_ONCE: usize = 8;
 
 pub(crate) async fn create(
     Call(api, caller): Call,
@@ -83,10 +82,14 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
 }
 
 /// The cut-over of a request's tables, with the obstacle of each. Its readiness leaves out the skipped ones.
+///
+/// The catalog and the metastore are asked about every table only for a checklist, or to choose the tables that are left out.
+/// Otherwise the first table stands for its connections, and the others are checked by their tasks.
 async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<CutoverView, ApiError> {
     let core = &api.core;
     let migrations: Vec<MigrationId> = BTreeSet::from_iter(asked.migrations.iter().copied()).into_iter().collect();
     super::tasks::require_undisputed(api, caller, &migrations).await?;
+    let probes_each = (asked.dry_run || asked.skip_blocked) && !asked.quick;
     let (mut preview, policy, renamed) = core.ledger.read(|state| {
         let found = |id: &MigrationId| super::named(state, &caller.rights, &id.to_string());
         let tables: Vec<&Migration> =
@@ -117,15 +120,20 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
         let renamed = tables
             .into_iter()
             .filter(|_| settings.rename)
-            .filter_map(|table| Some((table.id, (table.dataset.clone(), Published::of(table)?))));
+            .filter_map(|table| Some((table.id, (table.dataset.clone(), Published::of(table)?))))
+            .take(if probes_each { MAX_ITEMS } else { 1 });
         Ok((preview, policy, renamed.collect::<BTreeMap<_, _>>()))
     })?;
-    let commits = readiness::commits(core, migrations.clone(), Freshness::Now).await;
-    let mut ready = readiness::judge(core, &policy, &readiness::tables(core, migrations).await, Freshness::Now).await;
-    let mut unswappable = check_renames(api, &policy.spec.source.connection, renamed).await;
+    let mut tables = readiness::tables(core, migrations.clone()).await;
+    let (facts, mut unswappable) = futures::future::join(
+        service_facts(api, &policy, migrations, &tables, probes_each),
+        check_renames(api, &policy.spec.source.connection, renamed),
+    )
+    .await;
+    let mut ready = facts.judge(core, &policy, &tables, Freshness::Now).await;
     for table in preview.tables.iter_mut().filter(|table| table.problem.is_none()) {
         let of_source = source_obstacle(core.config.connections.get(&policy.spec.source.connection));
-        let refused = of_source.or(commits.get(&table.migration).and_then(commit_obstacle));
+        let refused = of_source.or(facts.commits.get(&table.migration).and_then(commit_obstacle));
         let unmet =
             refused.or(ready.obstacle(table.migration, asked.ignore_writers)).map(|problem| problem.of(&table.dataset));
         table.problem = unmet.or(unswappable.remove(&table.migration));
@@ -134,14 +142,42 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
         (preview.tables, preview.skipped) = preview.tables.into_iter().partition(|table| table.problem.is_none());
     }
     if !preview.skipped.is_empty() {
-        let remaining: Vec<MigrationId> = preview.tables.iter().map(|table| table.migration).collect();
-        ready = readiness::judge(core, &policy, &readiness::tables(core, remaining).await, Freshness::Now).await;
+        let remaining: BTreeSet<MigrationId> = preview.tables.iter().map(|table| table.migration).collect();
+        tables.retain(|table| table.migration.is_some_and(|id| remaining.contains(&id)));
+        ready = facts.judge(core, &policy, &tables, Freshness::Now).await;
+    }
+    if !probes_each {
+        ready.items.retain(|item| item.key != ReadinessKey::Grants || item.is_required);
     }
     // Forms ask about these writers, and the history names them.
     if ready.lacks_scan_of_writers() {
         preview.unmoved_writers.push("any job that writes the old tables, because no scan has covered them".to_owned());
     }
     Ok(CutoverView { readiness: ready.items, ..preview })
+}
+
+async fn service_facts(
+    api: &Api,
+    policy: &Policy,
+    migrations: Vec<MigrationId>,
+    tables: &[ReadinessTable],
+    probes_each: bool,
+) -> ServiceFacts {
+    let core = &api.core;
+    let source = &policy.spec.source.connection;
+    let commits = async {
+        if probes_each {
+            readiness::commits(core, migrations, Freshness::Now).await
+        } else {
+            readiness::commits_by_first(core, &migrations, Freshness::Now).await
+        }
+    };
+    // No task judges the items `grants` and `external`, which can refuse the request.
+    let needs_entries = policy.spec.renames() || policy.spec.cutover_gates().contains(&ReadinessKey::Grants);
+    let entries = readiness::entries(core, source, if probes_each || needs_entries { tables } else { &[] }, Freshness::Now);
+    let (entries, views, commits) =
+        futures::future::join3(entries, readiness::views(core, source, Freshness::Now), commits).await;
+    ServiceFacts { entries, views, commits }
 }
 
 /// The ledger's obstacles to a table's cut-over. One that may be skipped is also spared where it would probably fail.
@@ -197,9 +233,10 @@ async fn check_renames(
             uuid: published.uuid,
             change: EntryChange::CheckSwap,
         };
-        api.core.act(|plane| plane.change_entry(request)).await.err().map(|failure| (id, failure.problem.of(&dataset)))
+        let check = api.core.act(|plane| plane.change_entry(request));
+        api.core.budget.run_for_caller(connection, check).await.err().map(|failure| (id, failure.problem.of(&dataset)))
     });
-    stream::iter(checks).buffered(CHECKED_AT_ONCE).collect::<Vec<_>>().await.into_iter().flatten().collect()
+    stream::iter(checks).buffered(api.core.budget.size()).collect::<Vec<_>>().await.into_iter().flatten().collect()
 }
 
 /// Refuses a decision that the caller's rights or the cut-over's step do not allow. Approvers may also give it up.
