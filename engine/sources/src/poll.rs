@@ -11,7 +11,7 @@ use skein_model::source::{AcidSnapshot, DescribedBy};
 
 use super::delta::DeltaTable;
 use super::description::metastore::AskedPartitions;
-use super::description::{TableDescription, own_format};
+use super::description::{Description, TableDescription, own_format};
 use super::findings::Findings;
 use super::hive::HiveSource;
 use super::inspection::avro_table;
@@ -26,17 +26,23 @@ impl HiveSource {
     /// # Errors
     /// When any part of the table cannot be listed.
     pub fn list_partitions(&self, request: &ListRequest) -> Result<SourceListing, Failure> {
-        self.list_within(request, self.roots())
+        let asked = AskedPartitions { scope: &request.scope, window: request.reading.window.as_deref() };
+        let (description, described_by) = self.told_within(&request.dataset, false, asked)?;
+        self.list_within(request, self.roots(), description.as_deref(), described_by)
     }
 
-    /// The same with roots that may have listed the table's folder in this call.
-    pub(crate) fn list_within(&self, request: &ListRequest, roots: Roots) -> Result<SourceListing, Failure> {
+    /// The same with a description that this call has read, and roots that may have listed the table's folder in it.
+    pub(crate) fn list_within(
+        &self,
+        request: &ListRequest,
+        roots: Roots,
+        description: Option<&Description>,
+        described_by: DescribedBy,
+    ) -> Result<SourceListing, Failure> {
         let dataset = &request.dataset;
         let failed = |problem: Problem| location::failure(problem.of(dataset));
         let window = request.reading.window.as_deref();
-        let asked = AskedPartitions { scope: &request.scope, window };
-        let (description, described_by) = self.told_within(dataset, false, asked)?;
-        let described = description.as_ref().and_then(|description| description.tables.get(dataset));
+        let described = description.and_then(|description| description.tables.get(dataset));
         // Asked after the files are listed, because a disk can go away meanwhile.
         let require_roots = || {
             if request.may_be_missing { Ok(()) } else { self.require_roots(dataset, described, &roots).map_err(failed) }

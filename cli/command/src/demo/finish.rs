@@ -11,7 +11,7 @@ use skein_protocol::consumers::SeenCommits;
 use super::in_phase;
 use crate::client::Client;
 use crate::commands::migrations::cutover::{await_rest, send};
-use crate::commands::migrations::tasks::retire::read_advice;
+use crate::commands::migrations::tasks::retire::read_results;
 use crate::commands::migrations::tasks::{handover, run_tasks};
 use crate::output::{self, Tone, counted, counted_as};
 
@@ -64,7 +64,7 @@ fn request(client: &Client, policy: &str) -> Result<Option<CutoverView>> {
         return Ok(None);
     }
     let commits = SeenCommits::confirming(&preview.scans);
-    client.post("/v1/cutovers", &CutoverRequest { dry_run: false, commits, ..request }).map(Some)
+    client.post("/v1/cutovers", &CutoverRequest { dry_run: false, quick: true, commits, ..request }).map(Some)
 }
 
 pub(super) fn retire(client: &Client, policy: &str) -> Result<()> {
@@ -81,7 +81,7 @@ pub(super) fn retire(client: &Client, policy: &str) -> Result<()> {
     if let Some(refused) = outcome.refused.first() {
         bail!("a retirement was refused: {}", refused.problem);
     }
-    let sources = read_advice(client, &outcome.done)?;
+    let sources = read_results(client, &outcome.done)?;
     let bytes = sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum();
     let retired = counted_as(sources.len() as u64, "old table is", "old tables are");
     output::say_lines(&format!(

@@ -16,7 +16,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::round::{
     ContentsRequest, FileId, PartitionScope, SourceContents, SourceFolder, StoredFile, set_aside_folder,
 };
-use skein_model::source::SourceFile;
+use skein_model::source::{DescribedBy, SourceFile};
 
 use super::hive::{DeclaredFolder, METADATA_LOCATION, TableLocator};
 use super::{ConnectionStorage, links, outermost};
@@ -61,9 +61,9 @@ pub(super) fn of_hive_table(
     request: &ContentsRequest,
 ) -> Result<SourceContents, Failure> {
     let dataset = &request.dataset;
-    let description = match source.told(dataset, false, &PartitionScope::All) {
-        Err(failure) if failure.code() == Code::NotFound => None,
-        told => told?.0,
+    let (description, described_by) = match source.told(dataset, false, &PartitionScope::All) {
+        Err(failure) if failure.code() == Code::NotFound => (None, DescribedBy::Footers),
+        told => told?,
     };
     let described = description.as_ref().and_then(|description| description.tables.get(dataset));
     let described = described.filter(|table| !table.properties.contains_key(METADATA_LOCATION));
@@ -81,12 +81,16 @@ pub(super) fn of_hive_table(
         is_relocated: declared.iter().any(|folder| folder.original.is_some()),
         ..list(&locator, storage, request, &declared).map_err(failed)?
     };
+    // Side files and logs were opened after the folders were listed. Only another listing shows a file that arrived meanwhile.
+    let has_opened_files =
+        contents.files.iter().any(|file| file.is_manifest || SideFile::may_be_named(file.key.name()));
     if let Some(listing) = &request.listing
+        && listing.reading.window.is_none()
         && contents.can_be_listed()
-        && declared.first().is_some_and(|folder| locator.roots.places().is_listed(&folder.path))
+        && !has_opened_files
     {
         // After a failure the caller lists the table itself, with fresh answers, and reports what it finds then.
-        contents.listing = source.list_within(listing, locator.roots).ok();
+        contents.listing = source.list_within(listing, locator.roots, description.as_deref(), described_by).ok();
     }
     Ok(contents)
 }

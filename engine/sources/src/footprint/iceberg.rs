@@ -8,6 +8,7 @@ use skein_engine_catalogs::iceberg::catalog::{LOCATION_PROPERTIES, Listed};
 use skein_engine_catalogs::iceberg::round::{Snapshots, visit_locations};
 use skein_engine_catalogs::iceberg::table::metadata_for_reading;
 use skein_engine_storage::cancel::Cancel;
+use skein_engine_storage::files::MetadataSource;
 use skein_engine_storage::threads::on_threads;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableUuid;
@@ -17,7 +18,7 @@ use super::{ConnectionStorage, UsedPaths, links, outermost};
 use crate::{IcebergSource, location};
 
 /// Threads that read tables. They mostly wait for the store.
-const THREADS: usize = 8;
+const THREADS: usize = 16;
 
 pub(super) fn footprints(
     source: &IcebergSource,
@@ -28,7 +29,7 @@ pub(super) fn footprints(
         cancel.check()?;
         let mut used = UsedPaths::default();
         // The list may be minutes old by now, and the metadata file that it names expired.
-        match source.catalog.load(&listed.name) {
+        match source.catalog.load_from(&listed.name, MetadataSource::Cache) {
             Ok(Some(table)) if !table.tombstone => {
                 used.uuid = used.add_iceberg_table(storage, &table.metadata_location, Snapshots::Named);
             }

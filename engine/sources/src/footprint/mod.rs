@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use skein_engine_storage::cancel::Cancel;
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_model::connection::{Hadoop, HdfsPlace};
 use skein_model::data_plane::Failure;
 use skein_model::ids::{TableName, TableUuid};
@@ -48,6 +48,9 @@ impl ConnectionStorage {
 impl Source {
     /// The footprints of all tables.
     pub fn footprints(&self, storage: &ConnectionStorage, cancel: &Cancel) -> Result<Vec<TableFootprint>, Failure> {
+        // A metadata file never changes. If the store has lost one that is cached, its table only seems to use more files.
+        let files = storage.files.with_metadata_from(MetadataSource::Cache);
+        let storage = &ConnectionStorage { files, hadoop: storage.hadoop.clone() };
         match self {
             Self::Hive(source) => hive::footprints(source, storage, cancel),
             Self::Iceberg(source) => iceberg::footprints(source, storage, cancel),

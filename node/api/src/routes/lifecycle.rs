@@ -60,6 +60,11 @@ pub(super) fn of_lifecycle() -> Vec<Route> {
         ),
         task("/v1/detach", "Copy the files that adopted tables share with their sources", Task::Detach),
         task("/v1/retire", "Retire the sources of tables whose probation is over", Task::Retire),
+        Route::post(
+            "/v1/retire/results",
+            "The advice for each table that the caller has just retired, or null where it must be proved again",
+            tasks::retirement_results,
+        ),
         Route::get(
             "/v1/migrations/{id}/retirement",
             "The space that a table's source takes, and the statements that free it or the reasons against them",

@@ -9,8 +9,8 @@ use skein_decisions::retire::Inventory;
 use skein_model::ids::MigrationId;
 use tokio::sync::watch;
 
-/// No caller gets an inventory that was finished longer ago.
-const MAX_AGE: Duration = Duration::from_secs(10 * 60);
+/// No caller gets an inventory, or stored advice, that was finished longer ago.
+pub(crate) const MAX_AGE: Duration = Duration::from_secs(10 * 60);
 /// A request waits this long for an inventory. Its caller must then ask again.
 pub(crate) const SLOW: Duration = Duration::from_secs(60);
 

@@ -87,7 +87,11 @@ pub async fn commits(core: &Core, ids: Vec<MigrationId>, freshness: Freshness) -
 }
 
 /// The catalog's answer about the first published table, which stands for all of them. A cut-over's verification asks about each.
-pub async fn commits_by_first(core: &Core, ids: &[MigrationId], freshness: Freshness) -> BTreeMap<MigrationId, Ability> {
+pub async fn commits_by_first(
+    core: &Core,
+    ids: &[MigrationId],
+    freshness: Freshness,
+) -> BTreeMap<MigrationId, Ability> {
     for first in ids {
         if let Some(answer) = takes_commits(core, *first, freshness).await {
             return ids.iter().map(|id| (*id, answer.clone())).collect();
@@ -124,7 +128,13 @@ pub struct ServiceFacts {
 
 impl ServiceFacts {
     /// The readiness of these tables, or of some of them. It asks no service. The list is empty without a table.
-    pub async fn judge(&self, core: &Core, policy: &Policy, tables: &[ReadinessTable], freshness: Freshness) -> Readiness {
+    pub async fn judge(
+        &self,
+        core: &Core,
+        policy: &Policy,
+        tables: &[ReadinessTable],
+        freshness: Freshness,
+    ) -> Readiness {
         if tables.is_empty() {
             return Readiness::default();
         }

@@ -1,10 +1,12 @@
 //! Reads where the tables of all connections are stored. One task does it on demand, so that a wave of retirements shares
 //! one reading, and a request that times out does not end it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_decisions::retire::{Inventory, RetirementRecord};
+use futures::future::{join, join_all};
+use skein_decisions::retire::{Inventory, InventoryGap, RetirementRecord};
 use skein_ledger::Migration;
 use skein_ledger::definitions::Shared;
 use skein_model::connection::Connection;
@@ -63,35 +65,51 @@ pub(crate) async fn serve(core: Arc<Core>) {
 }
 
 async fn read(core: &Core) -> Inventory {
-    let mut inventory = Inventory::default();
+    let mut tables = Vec::new();
+    let mut views = Vec::new();
     for (name, connection) in &core.config.connections {
         if !matches!(connection, Connection::HiveServer2(_)) {
-            let tables = core.act(|plane| plane.footprints(name.clone())).await;
-            inventory.connections.insert(name.clone(), tables.map_err(|failure| failure.problem));
+            tables.push(async move {
+                (
+                    name.clone(),
+                    core.act(|plane| plane.footprints(name.clone())).await.map_err(|failure| failure.problem),
+                )
+            });
         }
         if !matches!(connection, Connection::HiveServer2(_) | Connection::Iceberg(_)) {
-            let views = core.act(|plane| plane.views(SelectRequest::all(name.clone()))).await;
-            inventory.views.insert(name.clone(), views.map_err(|failure| failure.problem));
+            let request = SelectRequest::all(name.clone());
+            views.push(async move {
+                (name.clone(), core.act(|plane| plane.views(request)).await.map_err(|failure| failure.problem))
+            });
         }
     }
+    let (tables, views) = join(join_all(tables), join_all(views)).await;
+    let mut connections = BTreeMap::from_iter(tables);
     // A node that lacks a connection, or sees other data there, would overlook tables that use the same folders.
     for item in core.ledger.read(|state| state.definitions().agreed().clone()).into_keys() {
         if let Shared::Connection(name) = item
             && let Err(problem) = core.require_connection(&name).await
         {
-            inventory.connections.insert(name, Err(problem));
+            connections.insert(name, Err(problem));
+        }
+    }
+    let mut inventory = Inventory::default();
+    inventory.views.extend(views);
+    for (name, tables) in connections {
+        match tables {
+            Ok(tables) => tables.into_iter().for_each(|table| inventory.add_table(&name, table)),
+            Err(problem) => inventory.gaps.push((InventoryGap::Connection(name), problem)),
         }
     }
     // After the connections, so that an entry which Skein drops meanwhile is in one of the two.
     let record_of = |table: &Migration| Some((table.id, table.handover()?.retired?.1));
     let records: Vec<_> = core.ledger.read(|state| state.migrations().values().filter_map(record_of).collect());
     for (id, document) in records {
-        let folders = match core.document::<RetirementRecord>("a retirement", document).await {
-            Ok(record) => Ok(record.folders.into_iter().map(|folder| folder.key).collect()),
-            Err(error) => Err(FollowError::from(error).into_problem()),
-        };
-        inventory.retired.insert(id, folders);
+        match core.document::<RetirementRecord>("a retirement", document).await {
+            Ok(record) => record.folders.into_iter().for_each(|folder| inventory.add_retired(id, folder.key)),
+            Err(error) => inventory.gaps.push((InventoryGap::Retirement, FollowError::from(error).into_problem())),
+        }
     }
-    tracing::info!(tables = inventory.tables().count(), "read the locations of all tables");
+    tracing::info!("read the locations of all tables");
     inventory
 }

@@ -5,13 +5,14 @@ pub mod probation;
 mod surroundings;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use skein_decisions::retire::{self, EntryNaming, HandoverFacts, Inventory, RetirementRecord};
+use skein_decisions::retire::{self, EntryNaming, HandoverFacts, Inventory, Retirement, RetirementRecord};
 use skein_ledger::Migration;
 use skein_ledger::access::Rights;
 use skein_ledger::fitness::Confirmation;
 use skein_model::connection::{Connection, HiveMetastore};
-use skein_model::data_plane::{Class, Failure, FileReading, FileReadings};
+use skein_model::data_plane::{Class, Failure, FileReading, FileReadings, ReadFilesRequest};
 use skein_model::ids::TableName;
 use skein_model::note::RetirementNote;
 use skein_model::plan::PlanSource;
@@ -21,7 +22,8 @@ use skein_model::round::{
 };
 use skein_model::source::SourceFormat;
 
-use super::published::{Published, read_files};
+use super::published::Published;
+use crate::core::inventory_cache::MAX_AGE;
 use crate::core::{Core, DocumentError};
 use crate::published::FollowError;
 use crate::published::losses::FirstCopy;
@@ -96,6 +98,20 @@ async fn stored_record(core: &Core, table: &Migration) -> Result<Option<Retireme
         Some((_, document)) => core.document("the retirement", document).await.map(Some),
         None => Ok(None),
     }
+}
+
+/// The advice that a table's retirement has stored, if it is still the answer to the request of `caller`.
+///
+/// People delete data on it, so it is not repeated to anybody else, or later. Withheld advice is not repeated either, because its
+/// reason may be another table of the same wave, which is retired by now. A dropped entry needs other statements.
+pub async fn stored_advice(core: &Core, table: &Migration, caller: &str) -> Result<Option<Retirement>, DocumentError> {
+    let is_requester = table.retirement_request().is_some_and(|request| request.actor == caller);
+    let retired = table.handover().filter(|handover| !handover.is_dropped).and_then(|handover| handover.retired);
+    let is_recent = retired.is_some_and(|(at, _)| Duration::from_millis(core.now().abs_diff(at)) <= MAX_AGE);
+    if !is_requester || !is_recent {
+        return Ok(None);
+    }
+    Ok(stored_record(core, table).await?.map(|record| record.advice).filter(|advice| advice.withheld.is_empty()))
 }
 
 /// Reads the new table and the source of a table that was handed over. A merge has facts for each of its tables.
@@ -193,11 +209,12 @@ async fn read_source(
     facts: &mut HandoverFacts,
 ) -> Result<(), Failure> {
     core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
-    facts.entry = change_entry(core, facts, EntryChange::Read).await?;
+    // Only the statements depend on the kind of the entry.
+    if purpose != FactsFor::Probation {
+        facts.entry = change_entry(core, facts, EntryChange::Read).await?;
+    }
     let request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
-    // Only the probation may reuse the listing of the contents, because its next check finds a file that arrives meanwhile.
-    let listing = (purpose == FactsFor::Probation).then(|| request.clone());
-    let contents = ContentsRequest { listing, ..contents };
+    let contents = ContentsRequest { listing: Some(request.clone()), ..contents };
     facts.contents = core.act(|plane| plane.source_contents(contents)).await?;
     facts.listing = facts.contents.listing.take();
     if facts.listing.is_none() && facts.contents.can_be_listed() {
@@ -208,21 +225,22 @@ async fn read_source(
 
 /// Adds the damage that only a reading of the new table's files shows.
 async fn read_new_table(core: &Core, facts: &mut HandoverFacts) -> Result<(), Failure> {
-    if facts.target_problem().is_some() {
+    let files = facts.written_files();
+    if files.is_empty() || facts.target_problem().is_some() {
         return Ok(());
     }
-    let table = &facts.index.rules.target;
-    let mut target = None;
-    if let Some(head) = core.act(|plane| plane.target_head(table.connection.clone(), facts.target_name.clone())).await?
-    {
-        target.clone_from(&facts.target);
-        for (location, reading) in read_files(core, table, &head, facts.written_files(), FileReadings::new()).await? {
-            if let (FileReading::Damaged(why), Some(live)) = (reading, &mut target) {
-                live.damaged.push(format!("{location}: {why}"));
-            }
+    let Some(live) = &mut facts.target else { return Ok(()) };
+    let request = ReadFilesRequest {
+        target: facts.index.rules.target.clone(),
+        metadata_location: live.metadata_location.clone(),
+        files,
+        earlier: FileReadings::new(),
+    };
+    for (location, reading) in core.act(|plane| plane.read_files(request)).await? {
+        if let FileReading::Damaged(why) = reading {
+            live.damaged.push(format!("{location}: {why}"));
         }
     }
-    facts.target = target;
     Ok(())
 }
 

@@ -25,7 +25,6 @@ use crate::published::{FollowError, Published};
 use skein_decisions::schedule::timetable::Timetable;
 
 const PAUSE: Duration = Duration::from_secs(1);
-const LISTED_AT_ONCE: usize = 4;
 
 /// A table's last listing. After a round, the next listing is due at once.
 #[derive(Clone, Copy)]
@@ -107,11 +106,12 @@ pub(crate) async fn watch(core: Arc<Core>) {
         }
         let due = core.ledger.read(|state| listings.take_due(&core, state));
         let check = async |table: Migration| {
-            if let Some(Err(error)) = core.while_qualified(&table.policy, check(&core, &table)).await {
+            let work = core.budget.run(&table.target_connection, check(&core, &table));
+            if let Some(Err(error)) = core.while_qualified(&table.policy, work).await {
                 tracing::warn!(migration = %table.id, %error, "a table on probation cannot be checked now");
             }
         };
-        stream::iter(due).for_each_concurrent(LISTED_AT_ONCE, check).await;
+        stream::iter(due).for_each_concurrent(core.budget.size(), check).await;
     }
 }
 

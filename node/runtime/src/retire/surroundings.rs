@@ -1,8 +1,6 @@
 //! Finds the tables and migrations that use a source's folders, and words them for a caller who may not see all of them.
 
-use std::collections::BTreeSet;
-
-use skein_decisions::retire::{HandoverFacts, Inventory, RetiredNeighbour, Surroundings};
+use skein_decisions::retire::{HandoverFacts, Inventory, InventoryGap, RetiredNeighbour, Surroundings};
 use skein_ledger::access::Rights;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::connection::Connection;
@@ -25,11 +23,12 @@ pub(super) async fn of(
     rights: &Rights,
 ) -> Surroundings {
     let wording = Wording { core, rights };
-    let mut found = Surroundings { unknown: wording.gaps(inventory), ..Surroundings::default() };
+    let unknown = inventory.gaps.iter().map(|(gap, problem)| wording.gap(gap, problem)).collect();
+    let mut found = Surroundings { unknown, ..Surroundings::default() };
     let source = &facts.index.rules.source;
     found.is_backup_name_taken = inventory.has_table(&source.connection, &backup_name(&source.dataset));
     let mut others = Vec::new();
-    let mut retired: BTreeSet<MigrationId> = inventory.retired_in(&facts.contents.folder_keys()).collect();
+    let mut retired = inventory.retired_in(&facts.contents.folder_keys());
     for overlap in inventory.overlaps(facts) {
         let name = &overlap.table.name;
         if overlap.table.uuid == Some(facts.uuid) && *name == facts.target_name {
@@ -192,25 +191,12 @@ impl Wording<'_> {
         }
     }
 
-    /// The parts of an inventory that could not be read.
-    fn gaps(&self, inventory: &Inventory) -> Vec<String> {
-        let mut gaps = Vec::new();
-        let mut add = |subject: String, problem: &Problem| {
-            gaps.push(format!("{subject} cannot be read, and may use its folders: {}", self.cause(problem)));
+    fn gap(&self, gap: &InventoryGap, problem: &Problem) -> String {
+        let subject = match gap {
+            InventoryGap::Connection(connection) => format!("the connection {connection}"),
+            InventoryGap::Table(connection, name) => self.table(connection, name),
+            InventoryGap::Retirement => "a retired table".to_owned(),
         };
-        for (connection, tables) in &inventory.connections {
-            if let Err(problem) = tables {
-                add(format!("the connection {connection}"), problem);
-            }
-        }
-        for (connection, table) in inventory.tables() {
-            if let Some(problem) = &table.problem {
-                add(self.table(connection, &table.name), problem);
-            }
-        }
-        for problem in inventory.retired.values().filter_map(|folders| folders.as_ref().err()) {
-            add("a retired table".to_owned(), problem);
-        }
-        gaps
+        format!("{subject} cannot be read, and may use its folders: {}", self.cause(problem))
     }
 }

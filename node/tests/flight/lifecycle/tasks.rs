@@ -236,8 +236,13 @@ fn a_wave_of_retirements_reads_each_connection_once_however_long_that_takes() {
         sleep(20 * MINUTE).await;
 
         let before = site.world.calls(Call::Select);
-        site.post("/v1/retire", wave).await;
+        site.post("/v1/retire", wave.clone()).await;
         sleep(MINUTE).await;
+        let results = site.post("/v1/retire/results", wave.clone()).await;
+        for (position, name) in names.iter().enumerate() {
+            assert_eq!(results[position]["dataset"], format!("db.{name}"));
+            assert!(results[position]["commands"][0].is_string(), "{results:#}");
+        }
         assert_eq!(site.world.calls(Call::Select) - before, 2);
 
         site.world.fault(Fault::once(Call::Select, Effect::Slow(3 * MINUTE)));
@@ -253,6 +258,9 @@ fn a_wave_of_retirements_reads_each_connection_once_however_long_that_takes() {
 
         site.get("/v1/migrations/db.a/retirement").await;
         assert_eq!(site.world.calls(Call::Select) - before, 6, "a new request must see tables that were created since");
+
+        sleep(10 * MINUTE).await;
+        assert_eq!(site.post("/v1/retire/results", wave).await, json!(names.map(|_| Value::Null)));
     });
 }
 

@@ -8,15 +8,30 @@ use skein_model::round::{LocationKey, LocationUse, SourceViews, TableFootprint};
 
 use super::HandoverFacts;
 
-/// The tables of a node's connections.
+/// The tables of a node's connections. They are indexed by name and by location, because every table of a wave searches them.
 #[derive(Debug, Clone, Default)]
 pub struct Inventory {
-    /// The tables of each connection, or why it cannot be listed.
-    pub connections: BTreeMap<ConnectionName, Result<Vec<TableFootprint>, Problem>>,
     /// The views of each connection of Hive tables, or why they cannot be read.
     pub views: BTreeMap<ConnectionName, Result<SourceViews, Problem>>,
+    /// The parts that could not be read, and may therefore use any folder.
+    pub gaps: Vec<(InventoryGap, Problem)>,
+    tables: Vec<(ConnectionName, TableFootprint)>,
+    /// Positions in `tables`.
+    by_name: BTreeMap<(ConnectionName, TableName), usize>,
+    by_location: BTreeMap<LocationKey, Vec<usize>>,
     /// The folders of retired sources, whose entries may be gone.
-    pub retired: BTreeMap<MigrationId, Result<BTreeSet<LocationKey>, Problem>>,
+    retired: BTreeMap<LocationKey, Vec<MigrationId>>,
+}
+
+/// A part of an inventory that could not be read.
+#[derive(Debug, Clone)]
+pub enum InventoryGap {
+    /// All tables of a connection.
+    Connection(ConnectionName),
+    /// Some locations of a table.
+    Table(ConnectionName, TableName),
+    /// The record of a retirement.
+    Retirement,
 }
 
 /// A table that uses the folders of a source.
@@ -35,9 +50,22 @@ pub struct Overlap<'a> {
 }
 
 impl Inventory {
-    /// The tables of the connections that were listed.
-    pub fn tables(&self) -> impl Iterator<Item = (&ConnectionName, &TableFootprint)> {
-        self.connections.iter().flat_map(|(name, tables)| tables.iter().flatten().map(move |table| (name, table)))
+    /// Adds a table of a connection.
+    pub fn add_table(&mut self, connection: &ConnectionName, table: TableFootprint) {
+        let position = self.tables.len();
+        self.by_name.insert((connection.clone(), table.name.clone()), position);
+        for (_, key) in &table.uses {
+            self.by_location.entry(key.clone()).or_default().push(position);
+        }
+        if let Some(problem) = &table.problem {
+            self.gaps.push((InventoryGap::Table(connection.clone(), table.name.clone()), problem.clone()));
+        }
+        self.tables.push((connection.clone(), table));
+    }
+
+    /// Adds a folder of a retired source.
+    pub fn add_retired(&mut self, migration: MigrationId, folder: LocationKey) {
+        self.retired.entry(folder).or_default().push(migration);
     }
 
     /// The tables that a removal of the source's folders would damage.
@@ -58,7 +86,8 @@ impl Inventory {
             _ => overlap(*how, key, &folders),
         };
         let mut overlaps = Vec::new();
-        for (connection, table) in self.tables() {
+        for position in users_of(&folders, &self.by_location) {
+            let (connection, table) = &self.tables[position];
             let Some(how) = table.uses.iter().find_map(how_it_uses) else { continue };
             let inner =
                 table.uses.iter().filter(|(how, key)| *how == LocationUse::Folder && key.parent().is_within(&folders));
@@ -69,9 +98,9 @@ impl Inventory {
     }
 
     /// The retired migrations whose sources had files in these folders.
-    pub fn retired_in<'a>(&'a self, folders: &'a BTreeSet<LocationKey>) -> impl Iterator<Item = MigrationId> + 'a {
-        let overlaps = move |key: &LocationKey| overlap(LocationUse::Folder, key, folders).is_some();
-        self.retired.iter().filter(move |(_, keys)| keys.iter().flatten().any(overlaps)).map(|(id, _)| *id)
+    #[must_use]
+    pub fn retired_in(&self, folders: &BTreeSet<LocationKey>) -> BTreeSet<MigrationId> {
+        users_of(folders, &self.retired)
     }
 
     /// Whether the connection has a table of this name.
@@ -81,7 +110,7 @@ impl Inventory {
     }
 
     fn table(&self, connection: &ConnectionName, name: &TableName) -> Option<&TableFootprint> {
-        self.connections.get(connection)?.iter().flatten().find(|table| table.name == *name)
+        self.by_name.get(&(connection.clone(), name.clone())).map(|position| &self.tables[*position].1)
     }
 
     /// A name proves nothing: a clone or a second registration may have it too. In doubt, a table is another user.
@@ -103,6 +132,11 @@ impl Inventory {
         }
         table.uuid.is_none() && own.catalog == table.catalog && own.folder == table.folder
     }
+}
+
+/// The users of these folders, of the locations inside them, and of the folders around them.
+fn users_of<T: Ord + Copy>(folders: &BTreeSet<LocationKey>, users: &BTreeMap<LocationKey, Vec<T>>) -> BTreeSet<T> {
+    folders.iter().flat_map(|folder| folder.related(users)).flatten().copied().collect()
 }
 
 fn overlap(how: LocationUse, key: &LocationKey, folders: &BTreeSet<LocationKey>) -> Option<&'static str> {

@@ -23,7 +23,7 @@ use skein_model::round::{FileId, LocationKey, SourceEntry, SourceFolder};
 use skein_model::shown;
 
 pub use facts::{EntryNaming, HandoverFacts};
-pub use inventory::{Inventory, Overlap};
+pub use inventory::{Inventory, InventoryGap, Overlap};
 pub use merge::{advice_for_all, fit_to_listings, records_of_tables};
 pub use probation::{alert, new_strays, vanished_partitions};
 pub use removal::{NOT_RETIRED, RemovalStatements, RemovalStep, Retirement};
@@ -63,7 +63,7 @@ pub struct RetiredNeighbour {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RetirementRecord {
-    /// The advice. It is never repeated from a stored record: each request proves it again.
+    /// The advice. A stored record answers only the request that has retired the table. Any later one proves it again.
     #[serde(flatten)]
     pub advice: Retirement,
     /// The source's folders.

@@ -219,7 +219,8 @@ fn tables_overlap_in_every_spelling_of_a_location() {
     ] {
         let uses = [(how, LocationKey::of(other))].into();
         let table = TableFootprint { uses, ..footprint(&TableName::new("a", "b"), other) };
-        let inventory = Inventory { connections: [("other".into(), Ok(vec![table]))].into(), ..Inventory::default() };
+        let mut inventory = Inventory::default();
+        inventory.add_table(&"other".into(), table);
         assert_eq!(inventory.overlaps(&migrated(own, "a")).iter().any(|one| !one.is_source), overlaps, "{other}");
     }
 }
@@ -238,9 +239,9 @@ fn a_table_of_the_same_name_is_the_source_only_in_the_same_metastore() {
         (table(Some("theirs"), None), false),
         (table(Some("ours"), Some(uuid(7))), false),
     ] {
-        let own = (facts.index.rules.source.connection.clone(), Ok(vec![table(Some("ours"), None)]));
-        let connections = [own, ("other".into(), Ok(vec![other.clone()]))].into();
-        let inventory = Inventory { connections, ..Inventory::default() };
+        let mut inventory = Inventory::default();
+        inventory.add_table(&facts.index.rules.source.connection, table(Some("ours"), None));
+        inventory.add_table(&"other".into(), other.clone());
         assert_eq!(inventory.overlaps(&facts).iter().all(|one| one.is_source), is_source, "{other:?}");
     }
 }

@@ -305,11 +305,15 @@ impl Migration {
     /// When its retirement was last requested. The tables of one request share this time, whenever their tasks run.
     #[must_use]
     pub fn retirement_requested_at(&self) -> u64 {
-        let request = self
-            .history
+        self.retirement_request().map_or(self.changed_at, |item| item.at_millis)
+    }
+
+    /// The last request of a retirement in its history.
+    #[must_use]
+    pub fn retirement_request(&self) -> Option<&super::HistoryItem> {
+        self.history
             .iter()
-            .rfind(|item| matches!(item.event(), Some(HistoryEvent::TaskRequested { task: TaskName::Retirement, .. })));
-        request.map_or(self.changed_at, |item| item.at_millis)
+            .rfind(|item| matches!(item.event(), Some(HistoryEvent::TaskRequested { task: TaskName::Retirement, .. })))
     }
 
     /// How many of its partitions were rolled back and are left alone.

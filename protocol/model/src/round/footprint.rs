@@ -87,7 +87,18 @@ impl LocationKey {
     /// Whether it is one of `folders`, or is inside one.
     #[must_use]
     pub fn is_within(&self, folders: &BTreeSet<Self>) -> bool {
-        self.0.match_indices('/').any(|(end, _)| folders.contains(&self.0[..=end]))
+        self.ancestors().any(|key| folders.contains(key))
+    }
+
+    /// The values at this location, inside it, and at the folders around it.
+    pub fn related<'a, T>(&'a self, values: &'a BTreeMap<Self, T>) -> impl Iterator<Item = &'a T> {
+        let inside = values.range::<Self, _>(self..).take_while(|(key, _)| key.0.starts_with(&self.0));
+        self.ancestors().filter_map(|key| values.get(key)).chain(inside.map(|(_, value)| value))
+    }
+
+    /// The keys from its root down to itself.
+    fn ancestors(&self) -> impl Iterator<Item = &str> {
+        self.0.match_indices('/').map(|(end, _)| &self.0[..=end])
     }
 
     /// Whether one of `locations` is this folder, or is inside it.
@@ -116,7 +127,7 @@ pub struct ContentsRequest {
     pub folders: Vec<String>,
     /// Whether Spark has read it, so that its listings have pseudo files.
     pub is_opaque: bool,
-    /// A listing that the caller needs too. It may be made from the same answers of a store.
+    /// A listing that the caller needs too. It may be made from the same answers of the store and the metastore.
     pub listing: Option<super::ListRequest>,
 }
 
@@ -296,6 +307,8 @@ pub struct TableFootprint {
 pub struct LiveTable {
     /// Its uuid; nil if its name points at no Iceberg metadata.
     pub uuid: TableUuid,
+    /// The metadata file that its name points at.
+    pub metadata_location: String,
     /// The field ids of its columns.
     pub columns: BTreeSet<i32>,
     /// The data and delete files of its current snapshot.

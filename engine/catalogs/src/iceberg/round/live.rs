@@ -27,7 +27,7 @@ pub fn live_table(
     target: &PlanTarget,
 ) -> Result<Option<LiveTable>, Failure> {
     let Some(loaded) = super::ask_catalog(catalog, name)?.filter(|table| !table.tombstone) else { return Ok(None) };
-    let mut table = LiveTable::empty(loaded.uuid);
+    let mut table = LiveTable { metadata_location: loaded.metadata_location.clone(), ..LiveTable::empty(loaded.uuid) };
     if !loaded.uuid.0.is_nil() {
         read_snapshot(files, &loaded.metadata_location, target, &mut table)?;
     }

@@ -1,6 +1,7 @@
 //! Tasks of published tables: verifications, partial rollbacks and retirements.
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 
 use axum::Json;
 use axum::extract::Path;
@@ -9,19 +10,20 @@ use skein_decisions::verify::VerificationReport;
 use skein_ledger::access::Permission;
 use skein_ledger::tasks::{Depth, Restore, Task};
 use skein_ledger::{Entry, Migration};
+use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::ids::MigrationId;
 use skein_model::note::RetirementNote;
 use skein_model::plan::StrategyKind;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::published::{FollowError, Published, RollbackPlanning};
-use skein_node_runtime::retire::{advise, facts_for_request, inventory, is_read_by_request};
+use skein_node_runtime::retire::{advise, facts_for_request, inventory, is_read_by_request, stored_advice};
 use skein_protocol::api::{
-    ActionAnswer, LateRequest, NOT_RETIRED, RetirementQuery, RollbackPreview, RollbackRequest, VerificationStatus,
-    VerifyRequest,
+    ActionAnswer, LateRequest, NOT_RETIRED, RetirementQuery, RetirementResultsRequest, RollbackPreview,
+    RollbackRequest, VerificationStatus, VerifyRequest,
 };
 use skein_protocol::usage::UsageEvidence;
 
-use super::actions::operate;
+use super::actions::{MAX_ITEMS, operate};
 use super::{Api, ApiError, Caller, named, none};
 use crate::disclosure::Disclosure;
 use crate::error::JsonResult;
@@ -241,7 +243,7 @@ pub async fn retirement(
 ) -> Result<Retirement, ApiError> {
     let (migration, may_operate) = table(api, caller, name, "the retirement")?;
     may_operate?;
-    let Some((handover, published)) = migration.handover().zip(Published::of(&migration)) else {
+    let Some(published) = migration.handover().and(Published::of(&migration)) else {
         let problem = Problem::new(
             Code::WrongPhase,
             "the retirement",
@@ -264,7 +266,8 @@ pub async fn retirement(
             }
             Ok::<_, FollowError>(record)
         };
-        record.await.map(|record| record.advice).unwrap_or_else(|error| {
+        let record = pin!(core.budget.run_for_caller(&migration.target_connection, record));
+        ActivityGauge::for_job().observe(record).await.map(|record| record.advice).unwrap_or_else(|error| {
             let Problem { what, why, .. } = error.into_problem();
             withheld(format!("the source or the new table cannot be checked now: {what}: {why}"))
         })
@@ -272,10 +275,31 @@ pub async fn retirement(
         let why = "the locations of the other tables are still being read; ask again in a few minutes";
         Retirement { is_pending: true, ..withheld(why.to_owned()) }
     };
-    let retired_at = handover.retired.map(|(at, _)| at);
-    let mut advice = Retirement { retired_at, is_dropped: handover.is_dropped, since: Some(since), ..advice };
-    let now = core.now();
-    advice.recent_readers = core.ledger.read(|state| UsageEvidence::of_migration(state, &migration).sentences(now));
+    Ok(with_ledger_facts(api, &migration, Retirement { since: Some(since), ..advice }))
+}
+
+pub(crate) async fn retirement_results(
+    Call(api, caller): Call,
+    JsonBody(asked): JsonBody<RetirementResultsRequest>,
+) -> JsonResult<Vec<Option<Retirement>>> {
+    if asked.migrations.len() > MAX_ITEMS {
+        return Err(ApiError::invalid("the retirement", "it names too many tables", format!("name up to {MAX_ITEMS}")));
+    }
+    let mut results = Vec::new();
+    for id in asked.migrations {
+        let (migration, may_operate) = table(&api, &caller, &id.to_string(), "the retirement")?;
+        may_operate?;
+        let advice = stored_advice(&api.core, &migration, &caller.name).await?;
+        results.push(advice.map(|advice| with_ledger_facts(&api, &migration, advice)));
+    }
+    Ok(Json(results))
+}
+
+fn with_ledger_facts(api: &Api, migration: &Migration, mut advice: Retirement) -> Retirement {
+    let now = api.core.now();
+    advice.retired_at = migration.handover().and_then(|handover| handover.retired).map(|(at, _)| at);
+    advice.is_dropped = migration.handover().is_some_and(|handover| handover.is_dropped);
+    advice.recent_readers = api.core.ledger.read(|state| UsageEvidence::of_migration(state, migration).sentences(now));
     advice.warning = advice.is_premature().then(|| NOT_RETIRED.to_owned());
-    Ok(advice)
+    advice
 }

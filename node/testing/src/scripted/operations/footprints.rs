@@ -61,7 +61,8 @@ pub(crate) fn contents(inner: &Inner, request: &ContentsRequest) -> Result<Sourc
 }
 
 pub(crate) fn live_table(inner: &Inner, name: &Name) -> Option<LiveTable> {
-    let table = inner.store.metadata(inner.catalog.get(name)?).filter(|table| !table.tombstone)?;
+    let location = inner.catalog.get(name)?;
+    let table = inner.store.metadata(location).filter(|table| !table.tombstone)?;
     let mut partitions = BTreeMap::new();
     for file in &table.files {
         *partitions.entry(Value::from(file.partition.clone()).to_string()).or_default() += file.rows;
@@ -69,6 +70,7 @@ pub(crate) fn live_table(inner: &Inner, name: &Name) -> Option<LiveTable> {
     let missing = table.files.iter().filter(|file| inner.store.get(&file.location).is_none());
     Some(LiveTable {
         uuid: table.uuid,
+        metadata_location: location.clone(),
         columns: (1..).take(table.columns.len()).collect(),
         files: table.files.iter().map(|file| LocationKey::of(&file.location)).collect(),
         partitions: Some(partitions),

@@ -111,6 +111,7 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
         ("/v1/late", json!({ "migrations": [id], "partitions": ["x"], "reason": "x" })),
         ("/v1/detach", json!({ "migrations": [id], "reason": "x" })),
         ("/v1/retire", json!({ "migrations": [id], "reason": "x" })),
+        ("/v1/retire/results", json!({ "migrations": [id] })),
         ("/v1/actions/preview", json!({ "action": "pause", "migrations": [id], "filter": filter })),
         (
             "/v1/decisions",

@@ -356,6 +356,14 @@ pub struct HandoverStatus {
     pub retired_at: Option<u64>,
 }
 
+/// Asks for the advice that the caller's request to retire tables has just produced.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RetirementResultsRequest {
+    /// Migrations whose tasks have ended.
+    pub migrations: Vec<MigrationId>,
+}
+
 /// The parameters of a request for a [`Retirement`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RetirementQuery {

@@ -1,11 +1,14 @@
 //! Which tables are the source itself, and which are other users of its files.
 
+use skein_model::ids::{Generation, MigrationId};
+
 use super::*;
 
 /// Whether `other`, a table of another connection, keeps the source from being removed.
 fn is_other_user(facts: &HandoverFacts, own: &TableFootprint, other: TableFootprint) -> bool {
-    let own = (facts.index.rules.source.connection.clone(), Ok(vec![own.clone()]));
-    let inventory = Inventory { connections: [own, ("other".into(), Ok(vec![other]))].into(), ..Inventory::default() };
+    let mut inventory = Inventory::default();
+    inventory.add_table(&facts.index.rules.source.connection, own.clone());
+    inventory.add_table(&"other".into(), other);
     inventory.overlaps(facts).iter().any(|overlap| !overlap.is_source)
 }
 
@@ -58,4 +61,15 @@ fn a_folder_that_is_set_aside_is_used_by_tables_inside_it_and_not_by_tables_arou
     let name = TableName::new("a", "b");
     assert!(is_other_user(&facts, &own, footprint(&name, "/w/.t.skein-retired/t")));
     assert!(!is_other_user(&facts, &own, footprint(&name, "/w")));
+}
+
+#[test]
+fn retired_sources_are_found_at_inside_and_around_a_folder_but_not_beside_it() {
+    let key = LocationKey::of;
+    let migration = |folder: &str| MigrationId::derive(&"p".into(), Generation(1), &TableName::new("db", folder));
+    let mut inventory = Inventory::default();
+    for folder in ["/w", "/w/t", "/w/t/dt=1", "/w/t-2", "/w/t2", "/w/s", "/x"] {
+        inventory.add_retired(migration(folder), key(folder));
+    }
+    assert_eq!(inventory.retired_in(&[key("/w/t")].into()), ["/w", "/w/t", "/w/t/dt=1"].map(migration).into());
 }

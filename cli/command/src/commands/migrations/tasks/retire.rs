@@ -6,20 +6,22 @@ use anyhow::{Result, bail};
 use skein_decisions::retire::Retirement;
 use skein_ledger::Phase;
 use skein_model::ids::MigrationId;
-use skein_protocol::api::{Condition, HandoverRequest, MigrationRow, NOT_RETIRED, RemovalStep, Verb};
+use skein_protocol::api::{
+    Condition, HandoverRequest, MigrationRow, NOT_RETIRED, RemovalStep, RetirementResultsRequest, Verb,
+};
 
 use super::super::act::{refusals, tell_effect};
 use super::super::rounds::print_share;
 use super::super::selection::{Selection, skipped_text};
 use super::{ask, handover, run_tasks, select};
 use crate::args::RetireArgs;
-use crate::client::{Client, given};
+use crate::client::{Client, ITEMS_PER_REQUEST, given, ids};
 use crate::exit::Exit;
 use crate::next_step;
 use crate::output::{self, Table, note, warnings};
 
-/// The node makes dozens of requests to the store and the catalog for each table's advice, and mostly waits for them.
-const REQUESTS_AT_ONCE: usize = 8;
+/// To prove a table's advice, the node mostly waits for the store and the catalog. This is its usual budget for a connection.
+const REQUESTS_AT_ONCE: usize = 32;
 const FINDING_LINES: usize = 20;
 
 pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
@@ -27,7 +29,8 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
     let chosen = tables.clone();
     // The statements of a table that is retired already are proved and printed again.
     let is_shown = |row: &MigrationRow| arguments.dry_run || handover(row).is_some_and(|one| one.retired_at.is_some());
-    let (mut shown, open): (Vec<_>, Vec<_>) = tables.into_iter().partition(is_shown);
+    let (shown, open): (Vec<_>, Vec<_>) = tables.into_iter().partition(is_shown);
+    let mut results = Vec::new();
     let mut refused = Vec::new();
     if !open.is_empty() {
         if !arguments.yes {
@@ -45,7 +48,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
             migrations,
             reason: arguments.reason.clone(),
         })?;
-        shown.extend(outcome.done);
+        results = read_results(client, &outcome.done)?;
         refused = outcome.refused;
         for one in refused.iter_mut().filter(|one| stopped.contains(&one.migration)) {
             let detail = client.migration(one.migration)?;
@@ -55,7 +58,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
             }
         }
     }
-    let sources = read_advice(client, &shown)?;
+    let sources = [read_advice(client, &shown)?, results].concat();
     let retired = sources.iter().filter(|source| source.retired_at.is_some()).count();
     if !output::document(&serde_json::json!({ "tables": sources, "refused": refused, "skipped": skipped }))? {
         print_share(retired, chosen.len(), if arguments.dry_run { "retired (dry run)" } else { "retired" })?;
@@ -93,8 +96,19 @@ fn refuse_during_probation(tables: &[MigrationRow]) -> Result<()> {
     Ok(())
 }
 
-pub(crate) fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Vec<Retirement>> {
-    read_all(client, &Vec::from_iter(tables.iter().map(|row| row.id)))
+fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Vec<Retirement>> {
+    read_all(client, &ids::<Vec<_>>(tables))
+}
+
+/// The advice for tables that this command has just retired. Where the node has not kept it, it is proved again.
+pub(crate) fn read_results(client: &Client, tables: &[MigrationRow]) -> Result<Vec<Retirement>> {
+    let mut stored: Vec<Option<Retirement>> = Vec::new();
+    for part in tables.chunks(ITEMS_PER_REQUEST) {
+        stored.append(&mut client.post("/v1/retire/results", &RetirementResultsRequest { migrations: ids(part) })?);
+    }
+    let missing = tables.iter().zip(&stored).filter(|(_, advice)| advice.is_none()).map(|(row, _)| row.id);
+    let mut proved = read_all(client, &Vec::from_iter(missing))?.into_iter();
+    Ok(stored.into_iter().filter_map(|advice| advice.or_else(|| proved.next())).collect())
 }
 
 /// The first answer makes the node read where all tables are stored, and the others reuse that.

@@ -174,7 +174,8 @@ async fn service_facts(
     };
     // No task judges the items `grants` and `external`, which can refuse the request.
     let needs_entries = policy.spec.renames() || policy.spec.cutover_gates().contains(&ReadinessKey::Grants);
-    let entries = readiness::entries(core, source, if probes_each || needs_entries { tables } else { &[] }, Freshness::Now);
+    let entries =
+        readiness::entries(core, source, if probes_each || needs_entries { tables } else { &[] }, Freshness::Now);
     let (entries, views, commits) =
         futures::future::join3(entries, readiness::views(core, source, Freshness::Now), commits).await;
     ServiceFacts { entries, views, commits }
