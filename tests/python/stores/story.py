@@ -12,6 +12,7 @@ from books import deleted_metadata, verification_by_listing, verification_of_lar
 from costs import files_are_read_once, idle_poll, row_group_beyond_memory, small_round, wide_row_group  # noqa: E402
 from cutovers import unchanged_cutover, write_in_quiet_time  # noqa: E402
 from faults import faulty_store  # noqa: E402
+from placed import placed_copy_and_round, replaced_reservation  # noqa: E402
 from retirement import retirement  # noqa: E402
 from rig import Fault  # noqa: E402
 from scene import Scene, StoreWithGlue  # noqa: E402
@@ -21,6 +22,7 @@ PARTS = {part.__name__: part for part in (wide_row_group, row_group_beyond_memor
 PARTS |= {part.__name__: part for part in (verification_by_listing, verification_of_large_file, deleted_metadata)}
 PARTS |= {part.__name__: part for part in (recent_partitions, verification_and_probation, doubled_slashes, late_file_during_retirement)}
 PARTS |= {part.__name__: part for part in (unchanged_cutover, write_in_quiet_time, retirement)}
+PARTS |= {part.__name__: part for part in (placed_copy_and_round, replaced_reservation)}
 
 
 def main() -> int:
