@@ -86,9 +86,17 @@ fn returning(metadata: &TableMetadata, head: &Head, version: TargetVersion) -> V
 
 /// The updates that expire snapshots. Each snapshot has its own, because Java's catalogs take no more.
 fn expiring(metadata: &TableMetadata, expired: &[i64]) -> Vec<Value> {
-    let with_statistics = expired.iter().filter(|id| metadata.statistics_for_snapshot(**id).is_some());
-    let statistics = with_statistics.map(|id| json!({"action": "remove-statistics", "snapshot-id": id}));
-    statistics.chain(expired.iter().map(|id| json!({"action": "remove-snapshots", "snapshot-ids": [id]}))).collect()
+    let mut updates = Vec::new();
+    for id in expired {
+        if metadata.statistics_for_snapshot(*id).is_some() {
+            updates.push(json!({"action": "remove-statistics", "snapshot-id": id}));
+        }
+        if metadata.partition_statistics_for_snapshot(*id).is_some() {
+            updates.push(json!({"action": "remove-partition-statistics", "snapshot-id": id}));
+        }
+        updates.push(json!({"action": "remove-snapshots", "snapshot-ids": [id]}));
+    }
+    updates
 }
 
 /// Expires snapshots, or sets properties and a tag, on the state that the caller has loaded. A catalog that refuses the tag gets the properties alone,
@@ -175,4 +183,32 @@ fn expired_snapshots(metadata: &TableMetadata, head: &Head, expiry: SnapshotExpi
         main.iter().take(SNAPSHOTS_KEPT - 1).take_while(|one| one.timestamp_ms().unsigned_abs() >= expire_before);
     let retained = retention::retained(metadata, &head.refs, expiry.now);
     main[recent.count()..].iter().map(|one| one.snapshot_id()).filter(|id| !retained.contains(id)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_expired_snapshot_loses_its_partition_statistics() {
+        let snapshot = |id: i64| {
+            let summary = json!({"operation": "append"});
+            json!({"snapshot-id": id, "sequence-number": id, "timestamp-ms": id, "manifest-list": "l", "summary": summary})
+        };
+        let statistics = |id: i64| json!({"snapshot-id": id, "statistics-path": "p", "file-size-in-bytes": 1});
+        let metadata = serde_json::from_value(json!({
+            "format-version": 2, "table-uuid": uuid::Uuid::nil(), "location": "s3://w/t", "last-sequence-number": 2,
+            "last-updated-ms": 2, "last-column-id": 0, "current-schema-id": 0, "default-spec-id": 0, "last-partition-id": 999,
+            "schemas": [{"type": "struct", "schema-id": 0, "fields": []}], "partition-specs": [{"spec-id": 0, "fields": []}],
+            "default-sort-order-id": 0, "sort-orders": [{"order-id": 0, "fields": []}],
+            "current-snapshot-id": 2, "snapshots": [snapshot(1), snapshot(2)],
+            "snapshot-log": [{"snapshot-id": 2, "timestamp-ms": 2}],
+            "partition-statistics": [statistics(1), statistics(2)],
+        }))
+        .unwrap();
+        let next = updated(&metadata, "s3://w/t/metadata/1.json", &expiring(&metadata, &[1])).unwrap().metadata;
+        assert!(next.snapshot_by_id(1).is_none());
+        assert!(next.partition_statistics_for_snapshot(1).is_none());
+        assert!(next.partition_statistics_for_snapshot(2).is_some());
+    }
 }
