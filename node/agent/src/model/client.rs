@@ -242,6 +242,9 @@ impl Model {
             (_, Some("length" | "max_tokens")) => Err(format!(
                 "its reply was cut off at {max_tokens} tokens; raise agent.model.maxTokens, or lower reasoningEffort"
             )),
+            (_, Some("model_context_window_exceeded")) => {
+                Err("its reply was cut off at the end of its context window; use a model with a larger one".to_owned())
+            }
             (None, _) | (_, Some("refusal" | "content_filter")) => Err("it refused to reply".to_owned()),
             (Some(text), _) if text.len() > MAX_REPLY_BYTES => {
                 Err(format!("its reply has {} bytes; at most {MAX_REPLY_BYTES} are read", text.len()))

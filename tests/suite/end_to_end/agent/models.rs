@@ -211,6 +211,15 @@ fn slow_oversized_and_refused_calls_are_retried_within_the_limits() {
 }
 
 #[test]
+fn a_reply_that_fills_the_context_window_counts_as_cut_off() {
+    let world = people();
+    let (model, node) = StandIn::start(&world, "api: anthropic");
+    let text = json!({ "type": "text", "text": "{\"edits\": [" });
+    model.script([(200, json!({ "content": [text], "stop_reason": "model_context_window_exceeded" }).to_string())]);
+    assert_outcomes(&wish(&node, "").1, &["cut off at the end of its context window"]);
+}
+
+#[test]
 fn a_model_that_reasons_gets_room_for_it_unless_the_configuration_sets_the_limit() {
     let choice = json!({ "message": { "content": "", "reasoning_content": "Well" }, "finish_reason": "length" });
     let cut_off = (200, json!({ "choices": [choice] }).to_string());
