@@ -16,13 +16,13 @@ const RETENTION_PROPERTIES: [&str; 2] = ["history.expire.max-snapshot-age-ms", "
 /// Refuses a plan that needs a missing ability, and notes the other missing ones.
 #[must_use]
 pub fn admit(policy: &Policy, mut plan: Box<Plan>, found: &CatalogAbilities) -> Planned {
-    let AbilitiesRequest { connection, name, new_format } = existing::abilities_request(&plan);
+    let AbilitiesRequest { connection, name, new_table } = existing::abilities_request(&plan);
     let dataset = plan.source.dataset.clone();
-    let mut problems = Vec::new();
+    let mut problems = Vec::from_iter(found.refusal_of(&name).map(|problem| problem.of(&dataset)));
     let mut refuse = |why: String, next: &str| {
         problems.push(Problem::new(Code::RuleInapplicable, format!("target {name}"), why, next).of(&dataset));
     };
-    if new_format == Some(3) {
+    if new_table.is_some_and(|table| table.format_version == 3) {
         match &found.format_3 {
             Ability::Present => {}
             Ability::Missing(why) => refuse(

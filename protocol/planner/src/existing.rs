@@ -223,7 +223,7 @@ pub fn abilities_request(plan: &Plan) -> AbilitiesRequest {
     AbilitiesRequest {
         connection: plan.target.connection.clone(),
         name: plan.target.name.clone(),
-        new_format: new_format(plan),
+        new_table: new_format(plan).map(|_| plan.target.clone()),
     }
 }
 

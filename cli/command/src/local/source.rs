@@ -206,13 +206,13 @@ impl NamedSource<'_> {
     /// Lets a connection read the folders of these tables, or of their databases.
     fn with_roots(&self, mut connection: Value, tables: &[CatalogTable]) -> Result<Value> {
         let source = self.source;
+        if is_iceberg(&connection) {
+            warn_of_unlisted(tables);
+        }
         if !tables.iter().any(|table| table.is_iceberg || table.location.is_some()) {
             bail!(
                 "{source} has no table that --include selects\nnext: write patterns over database.table, such as 'sales.*'"
             );
-        }
-        if is_iceberg(&connection) {
-            warn_of_unlisted(tables);
         }
         let mut roots = (self.roots_of)(tables);
         roots.retain(|root| !(is_hdfs(root) && connection["kind"] == "glue"));

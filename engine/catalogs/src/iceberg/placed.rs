@@ -2,12 +2,13 @@
 //!
 //! A first copy is staged and proved as in every catalog. The staged snapshot is then committed instead of registered.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use skein_model::data_plane::{Failure, Placement, ReserveRequest};
 use skein_model::ids::TableUuid;
+use skein_model::plan::PlanTarget;
 pub(super) use skein_model::round::STAGED_PROPERTY as STAGED;
 use uuid::Uuid;
 
@@ -52,11 +53,15 @@ pub(super) fn placement(table: Uuid, properties: &HashMap<String, String>, heads
 
 /// The body that creates a reservation. It has the policy's properties, so a catalog refuses them before the copy.
 pub(crate) fn creation(request: &ReserveRequest) -> Result<Value, Failure> {
-    let target = &request.plan.target;
-    let shape = TableShape::of(target)?;
-    let mut properties = target.properties.clone();
-    properties.insert("format-version".to_owned(), target.format_version.to_string());
+    let mut properties = request.plan.target.properties.clone();
     properties.insert(RESERVED.to_owned(), json!(request.reservation).to_string());
+    creation_of(&request.plan.target, properties)
+}
+
+/// The body that creates a table with the shape of `target`.
+pub(crate) fn creation_of(target: &PlanTarget, mut properties: BTreeMap<String, String>) -> Result<Value, Failure> {
+    let shape = TableShape::of(target)?;
+    properties.insert("format-version".to_owned(), target.format_version.to_string());
     Ok(json!({
         "name": target.name.table,
         "schema": schema_value(&shape.schema),

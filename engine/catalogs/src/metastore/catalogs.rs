@@ -24,6 +24,14 @@ impl Session {
         }
     }
 
+    /// Whether the metastore is older than Hive 4. All of those give their version as 3.0.
+    pub(crate) fn is_before_hive_4(&mut self) -> Result<bool, MetastoreError> {
+        match self.call("getVersion", &[], None, TType::String, |input| input.read_string()) {
+            Err(MetastoreError::UnknownCall { .. }) => Ok(false),
+            version => Ok(version? == "3.0"),
+        }
+    }
+
     /// Names of all databases of a catalog, or of the default one.
     pub fn databases_of(&mut self, catalog: Option<&str>) -> Result<Vec<String>, MetastoreError> {
         if catalog.is_none() {

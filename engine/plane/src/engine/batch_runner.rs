@@ -8,7 +8,9 @@ use skein_engine_batches::checks;
 use skein_engine_batches::hiveserver2::LegacyServer;
 use skein_engine_batches::spark::{self, StagingFolder};
 use skein_engine_storage::blocking::{blocking, blocking_on};
-use skein_engine_storage::files::{Files, Throttle};
+use skein_engine_storage::failure::OrFailure;
+use skein_engine_storage::files::{Files, Throttle, Vended};
+use skein_model::connection::is_object;
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckResult, CheckTask, Failure, Service, SparkRequest, StagingScope,
@@ -42,12 +44,33 @@ impl Engine {
     }
 
     /// Only the node's own process asks the catalog, so that each new worker does not ask again. A placed table exists already.
-    async fn prepare_tables(&self, plan: &Plan) -> Result<(), Failure> {
+    pub(super) async fn prepare_tables(&self, plan: &Arc<Plan>) -> Result<(), Failure> {
         let target = self.target(&plan.target.connection)?;
-        let tables = plan.written_tables().filter(|table| !is_placed(&table.location));
-        let names: Vec<_> = tables.map(|table| table.name.clone()).collect();
-        in_catalog("preparing a namespace", move |_| names.iter().try_for_each(|name| target.catalog.prepare(name)))
-            .await
+        let plan = Arc::clone(plan);
+        in_catalog("preparing a table", move |_| {
+            for table in plan.written_tables().filter(|table| !is_placed(&table.location)) {
+                target.catalog.prepare(&table.name)?;
+                target.catalog.accept(table, !plan.kind().is_round() && table.existing.is_none())?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// What catalogs have given out for the folders that a batch writes to.
+    async fn credentials(&self, request: &BatchRequest) -> Result<Vec<(String, Vended)>, Failure> {
+        // A worker does not load a placed table whose folders it is told.
+        let placed = request.folders.values().flat_map(|folders| folders.data.iter().chain([&folders.location]));
+        let noted = |folder: &String| Some((folder.clone(), Vended::Encryption(self.files.noted_encryption(folder)?)));
+        let mut given: Vec<_> = placed.filter_map(noted).collect();
+        for table in request.plan.written_tables().filter(|table| is_object(&table.location)) {
+            let files = self.files.clone();
+            let location = table.location.clone();
+            let ask = move |_: &_| files.credentials(&location).or_failure("asking for credentials", &location);
+            let vended = blocking_on(Activity::Catalog, "asking for credentials", ask).await?;
+            given.extend(vended.map(|vended| (table.location.clone(), vended)));
+        }
+        Ok(given)
     }
 
     pub(super) async fn run_batch_here(&self, mut request: BatchRequest) -> Result<BatchResult, Failure> {
@@ -145,7 +168,7 @@ impl BatchRunner for Engine {
         self.prepare_tables(&request.plan).await?;
         if let Some(workers) = &self.workers {
             let has_tables = !self.files.in_use(&request.plan.target.connection).is_empty();
-            let (result, moved) = workers.run_batch(&request, self.credentials(&request.plan).await?, has_tables).await;
+            let (result, moved) = workers.run_batch(&request, self.credentials(&request).await?, has_tables).await;
             self.count(moved);
             moved.trace();
             return result;
@@ -157,7 +180,7 @@ impl BatchRunner for Engine {
         self.prepare_tables(&request.plan).await?;
         if let Some(workers) = &self.workers {
             let has_tables = !self.files.in_use(&request.plan.target.connection).is_empty();
-            return workers.run_check(&request, task, self.credentials(&request.plan).await?, has_tables).await;
+            return workers.run_check(&request, task, self.credentials(&request).await?, has_tables).await;
         }
         self.run_check_here(request, task).await
     }
@@ -178,7 +201,7 @@ impl BatchRunner for Engine {
             folders: Default::default(),
         };
         if let Some(workers) = &self.workers {
-            let vended = if trial == Trial::Touched { self.credentials(&request.plan).await? } else { Vec::new() };
+            let vended = if trial == Trial::Touched { self.credentials(&request).await? } else { Vec::new() };
             return workers.try_plan(&request, trial, vended).await;
         }
         self.locate_data(&mut request).await?;

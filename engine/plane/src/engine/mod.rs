@@ -33,7 +33,7 @@ use skein_engine_storage::failure::{OrFailure, internal, of_io};
 use skein_engine_storage::files::{BESIDE, Files, Hdfs, MetadataSource, ObjectStores, Vended, path_of, table_bucket};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::progress::ReadProgress;
-use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, StorageIdentity, is_object};
+use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, StorageIdentity};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{
     CheckAnswer, CheckRequest, Class, ClearRemains, CollectRequest, Collected, Failure, FileReadings, FindRowsRequest,
@@ -95,10 +95,8 @@ impl Engine {
         let runtime = Arc::new(IoRuntime::default());
         let mut objects = ObjectStores::new(Arc::clone(&runtime), connections.values());
         for connection in connections.values() {
-            if let Connection::Iceberg(config) = connection
-                && let Some(vendor) = catalog::vendor_of(config, &runtime)
-            {
-                objects.vend(&config.warehouse, &config.storage, vendor);
+            if let Connection::Iceberg(config) = connection {
+                catalog::connect_stores(config, &runtime, &mut objects);
             }
         }
         let hdfs = Hdfs::new(Arc::clone(&runtime), connections.values(), settings.shared_folder.clone());
@@ -235,24 +233,6 @@ impl Engine {
     /// The files for a call that does not vouch for the metadata that it reads. Read-backs, surveys and retirement ask the store.
     fn files_with_cache(&self) -> Files {
         self.files.sharing_job_downloads().with_metadata_from(MetadataSource::Cache)
-    }
-
-    /// What catalogs give out for the folders that a plan writes to.
-    async fn credentials(&self, plan: &Plan) -> Result<Vec<(String, Vended)>, Failure> {
-        let targets = plan.written_tables();
-        let (files, locations): (_, Vec<String>) =
-            (self.files.clone(), targets.map(|target| target.location.clone()).collect());
-        if !locations.iter().any(|location| is_object(location)) {
-            return Ok(Vec::new());
-        }
-        blocking_on(Activity::Catalog, "asking for credentials", move |_| {
-            let vended = locations.into_iter().map(|location| {
-                let vended = files.credentials(&location).or_failure("asking for credentials", &location)?;
-                Ok(vended.map(|vended| (location, vended)))
-            });
-            vended.filter_map(Result::transpose).collect()
-        })
-        .await
     }
 
     /// Counts what a worker has done.
@@ -487,6 +467,7 @@ impl TargetStore for Engine {
         let files = if request.base.is_some() {
             self.files_with_cache()
         } else {
+            self.prepare_tables(&request.plan).await?;
             self.check_placed_files(&request.plan.target, request.folders.as_ref(), &request.files).await?;
             self.files.sharing_job_downloads()
         };

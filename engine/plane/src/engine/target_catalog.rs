@@ -54,8 +54,11 @@ impl TargetCatalog for Engine {
 
     async fn abilities(&self, request: AbilitiesRequest) -> Result<CatalogAbilities, Failure> {
         let target = self.target(&request.connection)?;
-        in_catalog("asking what a catalog can do", move |_| target.catalog.abilities(&request.name, request.new_format))
-            .await
+        let ask = move |_: &_| match &request.new_table {
+            Some(table) => target.catalog.abilities_for(table),
+            None => target.catalog.abilities(&request.name, None),
+        };
+        in_catalog("asking what a catalog can do", ask).await
     }
 
     async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {

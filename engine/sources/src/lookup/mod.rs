@@ -88,6 +88,9 @@ fn of_catalog(source: &IcebergSource, wanted: &DatabaseScope) -> Result<Vec<Cata
         let location = metadata.as_deref().and_then(table_folder);
         tables.push(CatalogTable { name: listed.name, location, is_iceberg: true });
     }
+    for namespace in source.catalog.unlisted_namespaces(wanted)? {
+        tables.push(CatalogTable { name: TableName::new(namespace, "*"), location: None, is_iceberg: false });
+    }
     Ok(tables)
 }
 

@@ -52,13 +52,13 @@ pub use connector::NAMELESS_FOLDER;
 pub use deletion::{DRAFT_SUFFIX, Unpublished, metadata_try};
 pub use environment::{CredentialsFault, check_credentials, glue_identity, identity, store_address};
 pub use hdfs::{Hdfs, unfinished_name};
-pub use objects::{ObjectStores, google_tokens};
+pub use objects::{Encryption, EncryptionSource, ObjectStores, google_tokens};
 pub use reading::{Cursor, Opened, WantedFile, chunk_range};
 pub use stat::{BelowFolder, FolderFilter, FolderVisitor, Stat};
 pub use store_errors::Archived;
 pub use throttle::Throttle;
 pub use unsynced::Unsynced;
-pub use vended::{BESIDE, Vended, Vendor, table_bucket};
+pub use vended::{BESIDE, Vended, VendedKeys, Vendor, table_bucket};
 pub use writer::StagedWriter;
 
 /// The memory for the downloads of a process outside batches, and again for its uploads.
@@ -214,6 +214,17 @@ impl Files {
         self.objects.note_table(name, folder, storage);
     }
 
+    /// Notes how a catalog wants the new files in the `folder` of a table or a warehouse to be encrypted.
+    pub fn note_encryption(&self, folder: &str, encryption: Encryption) {
+        self.objects.note_encryption(folder, encryption);
+    }
+
+    /// The encryption that was noted for exactly this folder of S3.
+    #[must_use]
+    pub fn noted_encryption(&self, folder: &str) -> Option<Encryption> {
+        self.objects.noted_encryption(folder)
+    }
+
     /// The location as a table's readers know it.
     #[must_use]
     pub fn published(&self, location: &str) -> String {
@@ -233,7 +244,7 @@ impl Files {
             return Ok(StagedWriter::hdfs(self.clone(), location, self.hdfs.create(location)?));
         }
         if is_object(location) {
-            let object = self.objects.object(location)?;
+            let object = self.objects.new_object(location)?;
             return Ok(StagedWriter::object(self.clone(), object));
         }
         let path = local(location)?;
@@ -389,7 +400,7 @@ impl Files {
                 let mut writer = self.hdfs.create(location)?;
                 return writer.append(bytes).and_then(|()| writer.finish());
             }
-            self.send_whole(self.objects.object(location)?, bytes.to_vec().into())?.wait()
+            self.send_whole(self.objects.new_object(location)?, bytes.to_vec().into())?.wait()
         };
         side_by_side(remote.first().map_or("", |(location, _)| location), &remote, upload)
             .into_iter()

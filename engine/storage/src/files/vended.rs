@@ -21,7 +21,8 @@ use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::secret::{Secret, Secrets};
 
-use super::objects::client;
+use super::environment::Purpose;
+use super::objects::{ClientKey, Encryption, client};
 use super::store_errors::{generic, invalid};
 use crate::threads::lock;
 
@@ -48,12 +49,21 @@ pub trait Vendor: Debug + Send + Sync {
     ///
     /// # Errors
     /// When the catalog does not answer, or gives none.
-    fn vend(&self, table: &TableName, location: &str) -> Result<Vended, Failure>;
+    fn vend(&self, table: &TableName, location: &str) -> Result<VendedKeys, Failure>;
 }
 
-/// What was given out.
+/// What a catalog gives out for the folder of one table, as a node passes it to its workers.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Vended {
+pub enum Vended {
+    /// Credentials, which come with the folder's encryption.
+    Keys(VendedKeys),
+    /// Only the encryption, for a connection that has credentials of its own.
+    Encryption(Encryption),
+}
+
+/// The credentials for one folder.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct VendedKeys {
     /// The access key's id.
     pub key_id: String,
     /// The secret access key.
@@ -64,6 +74,8 @@ pub struct Vended {
     pub expires_at: Option<SystemTime>,
     /// Where the store is, in the names of `object_store`'s options; what the connection says goes before it.
     pub options: StorageOptions,
+    /// How new files are encrypted.
+    pub encryption: Encryption,
 }
 
 /// The stores of one warehouse.
@@ -81,7 +93,7 @@ pub(super) struct VendedStores {
     /// Tables by the keys of folders that do not tell their names.
     placed: Mutex<BTreeMap<String, TableName>>,
     /// Clients by their folders' keys, the newest last.
-    open: Mutex<VecDeque<(String, Arc<dyn ObjectStore>)>>,
+    open: Mutex<VecDeque<(ClientKey, Arc<dyn ObjectStore>)>>,
 }
 
 impl VendedStores {
@@ -150,39 +162,36 @@ impl VendedStores {
     }
 
     /// The client for the table in whose folder `key` lies.
-    pub(super) fn store(&self, key: &str) -> io::Result<Arc<dyn ObjectStore>> {
+    pub(super) fn store(&self, key: &str, encryption: Encryption) -> io::Result<Arc<dyn ObjectStore>> {
         let (folder, source) = self.source(key)?;
-        if let Some(store) = self.known(&folder) {
-            return Ok(store);
+        let wanted = ClientKey { place: folder, encryption };
+        if let Some((_, store)) = lock(&self.open).iter().find(|(known, _)| *known == wanted) {
+            return Ok(Arc::clone(store));
         }
         let mut options = source.lease().map_err(io::Error::other)?.vended.options;
         options.extend(self.options.clone());
+        let options = wanted.encryption.applied_to(options, Purpose::VendedStore, &source.location)?;
         let made = client(&self.root, &options, Some(Arc::new(Provider(source))));
-        let store = made.map_err(|error| invalid(&folder, &error.to_string()))?;
+        let store = made.map_err(|error| invalid(&wanted.place, &error.to_string()))?;
         let mut open = lock(&self.open);
         if open.len() >= MAX_KEPT {
             open.pop_front();
         }
-        open.push_back((folder, Arc::clone(&store)));
+        open.push_back((wanted, Arc::clone(&store)));
         Ok(store)
     }
 
     /// The credentials for the folder of the table that `key` belongs to, for another process of this node.
-    pub(super) fn credentials(&self, key: &str) -> io::Result<Vended> {
+    pub(super) fn credentials(&self, key: &str) -> io::Result<VendedKeys> {
         let (_, source) = self.source(key)?;
         source.lease().map(|lease| lease.vended).map_err(io::Error::other)
     }
 
     /// Takes credentials that another process of this node has got.
-    pub(super) fn take(&self, key: &str, vended: Vended) -> io::Result<()> {
+    pub(super) fn take(&self, key: &str, vended: VendedKeys) -> io::Result<()> {
         let (_, source) = self.source(key)?;
         source.take(Lease::new(vended, SystemTime::now()));
         Ok(())
-    }
-
-    fn known(&self, folder: &str) -> Option<Arc<dyn ObjectStore>> {
-        let open = lock(&self.open);
-        open.iter().find(|(known, _)| known == folder).map(|(_, store)| Arc::clone(store))
     }
 
     /// What was said by a store, without the credentials that it may repeat: S3 answers a signature that it does not accept with all
@@ -196,20 +205,20 @@ impl VendedStores {
 /// Credentials, and when to ask for the next.
 #[derive(Debug, Clone)]
 struct Lease {
-    vended: Vended,
+    vended: VendedKeys,
     renew_at: SystemTime,
     ends_at: SystemTime,
 }
 
 impl Lease {
-    fn new(vended: Vended, asked_at: SystemTime) -> Self {
+    fn new(vended: VendedKeys, asked_at: SystemTime) -> Self {
         let ends_at = vended.expires_at.unwrap_or(asked_at + DEFAULT_LIFE);
         let life = ends_at.duration_since(asked_at).unwrap_or_default();
         Self { vended, renew_at: asked_at + (life - life / RENEW_SHARE), ends_at }
     }
 
     fn credential(&self) -> Arc<AwsCredential> {
-        let Vended { key_id, secret_key, session_token, .. } = &self.vended;
+        let VendedKeys { key_id, secret_key, session_token, .. } = &self.vended;
         let token = session_token.as_ref().map(|token| token.expose().to_owned());
         Arc::new(AwsCredential { key_id: key_id.clone(), secret_key: secret_key.expose().to_owned(), token })
     }
@@ -314,15 +323,16 @@ mod tests {
     }
 
     impl Vendor for Numbered {
-        fn vend(&self, table: &TableName, location: &str) -> Result<Vended, Failure> {
+        fn vend(&self, table: &TableName, location: &str) -> Result<VendedKeys, Failure> {
             assert_eq!((table.to_string().as_str(), location), ("db.t", "s3://lake/w/db/t"));
             let number = self.given.fetch_add(1, Ordering::Relaxed);
-            Ok(Vended {
+            Ok(VendedKeys {
                 key_id: format!("key {number}"),
                 secret_key: Secret::new(format!("secret key {number}")),
                 session_token: Some(Secret::new(format!("session token {number}/+"))),
                 expires_at: Some(SystemTime::now() + self.life),
                 options: StorageOptions::new(),
+                encryption: Encryption::default(),
             })
         }
     }
@@ -352,13 +362,20 @@ mod tests {
     struct Once(AtomicU32);
 
     impl Vendor for Once {
-        fn vend(&self, _: &TableName, _: &str) -> Result<Vended, Failure> {
+        fn vend(&self, _: &TableName, _: &str) -> Result<VendedKeys, Failure> {
             if self.0.fetch_add(1, Ordering::SeqCst) > 0 {
                 return Err(crate::failure::internal("asking for credentials", "there are files in this location"));
             }
             let (secret_key, options) = (Secret::new("secret key"), StorageOptions::new());
             let expires_at = Some(SystemTime::now());
-            Ok(Vended { key_id: "first".to_owned(), secret_key, session_token: None, expires_at, options })
+            Ok(VendedKeys {
+                key_id: "first".to_owned(),
+                secret_key,
+                session_token: None,
+                expires_at,
+                options,
+                encryption: Encryption::default(),
+            })
         }
     }
 
@@ -371,9 +388,9 @@ mod tests {
         }
         // A worker is told; its own question would be refused.
         let worker = stores(Arc::new(Once(AtomicU32::new(1))) as Arc<dyn Vendor>);
-        assert!(worker.store("w/db/t/data/1").is_err());
+        assert!(worker.store("w/db/t/data/1", Encryption::default()).is_err());
         worker.take("w/db/t", node.credentials("w/db/t").unwrap()).unwrap();
-        assert!(worker.store("w/db/t/data/1").is_ok());
+        assert!(worker.store("w/db/t/data/1", Encryption::default()).is_ok());
     }
 
     #[test]
@@ -402,9 +419,9 @@ mod tests {
         assert!(stores.has("s3://lake", "w/db/t/data/1.parquet"));
         assert!(!stores.has("s3://lake", "warehouse/db/t") && !stores.has("s3://other", "w/db/t"));
         for key in ["w/db/t", "w/db/t/data/1.parquet", "w/db/t/metadata/x"] {
-            stores.store(key).unwrap();
+            stores.store(key, Encryption::default()).unwrap();
         }
         assert_eq!(vendor.given.load(Ordering::Relaxed), 1);
-        assert!(stores.store("w/db").unwrap_err().to_string().contains("folders of tables"));
+        assert!(stores.store("w/db", Encryption::default()).unwrap_err().to_string().contains("folders of tables"));
     }
 }

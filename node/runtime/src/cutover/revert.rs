@@ -57,7 +57,7 @@ pub async fn check(core: &Core, table: &Migration, published: &Published) -> Res
     let mut lacks_tags = false;
     if judged.accepted.refusal.is_some() && proved.is_some_and(|proved| proved.snapshot.is_none()) {
         let connection = published.connection.clone();
-        let request = AbilitiesRequest { connection, name: name.clone(), new_format: None };
+        let request = AbilitiesRequest { connection, name: name.clone(), new_table: None };
         lacks_tags = matches!(core.act(|plane| plane.abilities(request)).await?.tags, Ability::Missing(_));
     }
     let loss = revert::loss(RevertFacts {

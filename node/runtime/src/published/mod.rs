@@ -96,7 +96,7 @@ impl Published {
     /// Whether the catalog accepts commits to the table. The probe changes nothing.
     pub async fn takes_commits(&self, core: &Core) -> Result<Ability, Failure> {
         let request =
-            AbilitiesRequest { connection: self.connection.clone(), name: self.name.clone(), new_format: None };
+            AbilitiesRequest { connection: self.connection.clone(), name: self.name.clone(), new_table: None };
         Ok(core.act(|plane| plane.abilities(request)).await?.commits)
     }
 

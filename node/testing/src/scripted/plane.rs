@@ -575,7 +575,7 @@ impl TargetCatalog for ScriptedPlane {
 
     async fn abilities(&self, request: AbilitiesRequest) -> Result<CatalogAbilities, Failure> {
         let mut found = CatalogAbilities::all(Ability::Present);
-        if request.new_format.is_none()
+        if request.new_table.is_none()
             && let Err(failure) = self.call(Call::ProbeCommit, Some(&request.name), |_, _| Ok(())).await
         {
             found.commits = Ability::Missing(failure.problem.why);

@@ -2,6 +2,8 @@
 
 use super::{CloudLogin, RestCatalog};
 use crate::ids::{ConnectionName, TableName};
+use crate::plan::PlanTarget;
+use crate::problem::{Code, Problem};
 
 /// A hosted catalog with documented limits that no request reveals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,6 +52,8 @@ pub struct CatalogAbilities {
     pub format_3: Ability,
     /// The service whose further limits apply.
     pub hosted: Option<HostedCatalog>,
+    /// Why it would not accept the schema, the partitioning or the location of a new table.
+    pub refusal: Option<String>,
 }
 
 impl CatalogAbilities {
@@ -62,7 +66,17 @@ impl CatalogAbilities {
             tags: ability.clone(),
             format_3: ability,
             hosted: None,
+            refusal: None,
         }
+    }
+
+    /// The problem of a table that the catalog would not accept.
+    #[must_use]
+    pub fn refusal_of(&self, name: &TableName) -> Option<Problem> {
+        let why = format!("the catalog does not accept this table: {}", self.refusal.as_ref()?);
+        let next =
+            "choose a warehouse that the catalog allows, or change the columns or the partitioning in the policy";
+        Some(Problem::new(Code::RuleInapplicable, format!("target {name}"), why, next))
     }
 }
 
@@ -73,6 +87,6 @@ pub struct AbilitiesRequest {
     pub connection: ConnectionName,
     /// Target table.
     pub name: TableName,
-    /// The format version of a table that is to be created. `None` for one that exists.
-    pub new_format: Option<u8>,
+    /// The table that is to be created. `None` for one that exists.
+    pub new_table: Option<PlanTarget>,
 }

@@ -320,6 +320,16 @@ fn a_plan_is_refused_only_for_an_ability_that_it_needs_and_its_catalog_is_known_
 }
 
 #[test]
+fn a_table_that_its_catalog_would_not_accept_is_refused_in_the_catalogs_words() {
+    use skein_model::connection::{Ability, CatalogAbilities};
+    let Planned::Ready(plan) = planned("", &inspection()) else { panic!("it is planned") };
+    let found =
+        CatalogAbilities { refusal: Some("wrong bucket".to_owned()), ..CatalogAbilities::all(Ability::Present) };
+    let Planned::Refused(refusal) = abilities::admit(&policy(""), plan, &found) else { panic!("it is refused") };
+    assert_eq!(refusal.problems[0].why, "the catalog does not accept this table: wrong bucket");
+}
+
+#[test]
 fn a_published_table_keeps_the_order_of_strings_that_it_was_copied_with() {
     let spec = "  schema: { cast: [{ column: c, type: int }] }\n  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
     let mut table = inspection();

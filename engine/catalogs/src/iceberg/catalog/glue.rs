@@ -9,18 +9,21 @@ use iceberg::spec::{NestedField, TableMetadata};
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use skein_engine_storage::files::{Files, MetadataSource};
+use skein_model::connection::CatalogAbilities;
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
+use skein_model::plan::PlanTarget;
 use skein_model::problem::{Code, Problem};
 
 use super::hive::{ICEBERG, LOCATION, PREVIOUS, TABLE_TYPE, types};
+use super::widths::{COMMENT_CHARS, ColumnWidths, one_line};
 use super::{Catalog, Known, LOCATION_PROPERTIES, Listed, TableCommit, metadata, swap};
 use crate::glue::{ALREADY_EXISTS, CONCURRENT, Glue, GlueTable, MAX_NAME_CHARS, NOT_FOUND};
 use crate::iceberg::head;
 
 /// Glue's limits.
-const MAX_COMMENT_CHARS: usize = 255;
+const WIDTHS: ColumnWidths = ColumnWidths { name: MAX_NAME_CHARS, type_text: 131_072 };
 const MAX_DESCRIPTION_CHARS: usize = 2_048;
 
 #[derive(Debug)]
@@ -29,16 +32,6 @@ pub(super) struct GlueCatalog {
     glue: Glue,
     /// Databases that are known to exist.
     databases: Mutex<Known>,
-}
-
-/// A comment as Glue takes it. The table's metadata keeps it whole.
-fn one_line(text: &str, most: usize) -> String {
-    let mut units = 0;
-    let fitting = text.chars().take_while(|c| {
-        units += c.len_utf16();
-        units <= most
-    });
-    fitting.map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
 /// A comment that was edited in Glue stays until the one in the table's metadata changes.
@@ -60,7 +53,7 @@ fn column(field: &NestedField, before: Option<&TableMetadata>, present: Option<&
     let mut column = json!({ "Name": field.name, "Type": type_text, "Parameters": parameters });
     let before = before.and_then(|before| before.current_schema().as_struct().field_by_name(&field.name)?.doc.as_ref());
     let in_glue = in_glue.and_then(|column| column.comment.as_ref());
-    if let Some(comment) = comment(field.doc.as_ref(), before, in_glue, MAX_COMMENT_CHARS) {
+    if let Some(comment) = comment(field.doc.as_ref(), before, in_glue, COMMENT_CHARS) {
         column["Comment"] = comment.into();
     }
     column
@@ -219,6 +212,10 @@ impl Catalog for GlueCatalog {
         Err(refused(name, &format!("its names are in lower case, and have at most {MAX_NAME_CHARS} characters")))
     }
 
+    fn abilities_for(&self, table: &PlanTarget) -> Result<CatalogAbilities, Failure> {
+        WIDTHS.abilities_for(table, |field| types::column(field, false))
+    }
+
     fn prepare(&self, name: &TableName) -> Result<(), Failure> {
         Known::once(&self.databases, &name.database, || self.create_database(&name.database))
     }
@@ -266,7 +263,7 @@ mod tests {
             ([Some("old"), Some("old"), None], Some("old")),
         ] {
             let [now, before, in_glue] = comments.map(|text| text.map(str::to_owned));
-            let found = comment(now.as_ref(), before.as_ref(), in_glue.as_ref(), MAX_COMMENT_CHARS);
+            let found = comment(now.as_ref(), before.as_ref(), in_glue.as_ref(), COMMENT_CHARS);
             assert_eq!(found.as_deref(), expected, "{comments:?}");
         }
     }

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex};
 use iceberg::spec::TableMetadata;
 use serde_json::{Value, json};
 use skein_engine_storage::failure::{self, OrFailure, OrInternal};
-use skein_engine_storage::files::{Files, MetadataSource, Vendor};
+use skein_engine_storage::files::{Files, MetadataSource, ObjectStores};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::threads::lock;
 use skein_model::connection::{Ability, CatalogAbilities, IcebergCatalog, IcebergTarget};
@@ -21,6 +21,7 @@ use skein_model::data_plane::{
 };
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
+use skein_model::plan::PlanTarget;
 
 use super::names::{lost_reservation, table_place};
 use super::table::{metadata_at, updated};
@@ -43,6 +44,7 @@ pub mod selection;
 mod sql;
 mod sqlite;
 pub mod trial;
+mod widths;
 
 /// Table properties that name further folders with files of the table.
 pub const LOCATION_PROPERTIES: [&str; 4] =
@@ -86,6 +88,14 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
         self.tables()
     }
 
+    /// The nested namespaces whose tables [`Catalog::tables_in`] does not list. It may take a request for each namespace.
+    ///
+    /// # Errors
+    /// When the catalog cannot be read.
+    fn unlisted_namespaces(&self, _databases: &DatabaseScope) -> Result<Vec<String>, Failure> {
+        Ok(Vec::new())
+    }
+
     /// Whether the catalog can do all that a migration to `name` asks of it. Some catalogs tell; of others nothing is known before.
     ///
     /// # Errors
@@ -102,6 +112,23 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
     /// When the catalog cannot be asked.
     fn abilities(&self, _name: &TableName, _new_format: Option<u8>) -> Result<CatalogAbilities, Failure> {
         Ok(CatalogAbilities::all(Ability::Present))
+    }
+
+    /// The same for a planned table, whose schema or location the catalog may refuse. Nothing becomes visible.
+    ///
+    /// # Errors
+    /// When the catalog cannot be asked.
+    fn abilities_for(&self, table: &PlanTarget) -> Result<CatalogAbilities, Failure> {
+        self.abilities(&table.name, Some(table.format_version))
+    }
+
+    /// Makes sure, before files of a table are written, that the catalog accepts the table and has said how to encrypt them.
+    /// It sends no request if this process has learned both while planning.
+    ///
+    /// # Errors
+    /// When the catalog refuses the table, or cannot be asked.
+    fn accept(&self, table: &PlanTarget, _is_new: bool) -> Result<(), Failure> {
+        require_accepted(self, table)
     }
 
     /// Asks for a name that does not exist, to hear whether the catalog answers at all.
@@ -208,6 +235,13 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
     fn commit(&self, commit: &TableCommit<'_>) -> Result<bool, Failure>;
 }
 
+fn require_accepted(catalog: &(impl Catalog + ?Sized), table: &PlanTarget) -> Result<(), Failure> {
+    match catalog.abilities_for(table)?.refusal_of(&table.name) {
+        Some(problem) => Err(Failure::permanent(problem)),
+        None => Ok(()),
+    }
+}
+
 /// Reads a metadata file, for a catalog that repeats parts of it.
 fn metadata(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
     const DOING: &str = "reading a table's metadata";
@@ -237,7 +271,7 @@ fn of_row(namespace: String, table: String, metadata_location: String) -> Listed
     Listed { name: TableName::new(namespace, table), metadata_location: Some(metadata_location) }
 }
 
-/// Namespaces that are known to exist.
+/// Names for which a step is known to be done, such as namespaces that exist.
 #[derive(Debug, Default)]
 struct Known(BTreeSet<String>);
 
@@ -281,10 +315,15 @@ pub fn of(target: &IcebergTarget, files: &Files, runtime: &Arc<IoRuntime>) -> Re
     })
 }
 
-/// Who gives out credentials for the warehouse of `target`; none if the connection has its own.
-pub fn vendor_of(target: &IcebergTarget, runtime: &Arc<IoRuntime>) -> Option<Arc<dyn Vendor>> {
-    let config = target.rest.as_ref().filter(|config| config.vended_credentials)?;
-    Some(Arc::new(Vending::new(config.clone(), &target.storage, Arc::clone(runtime))))
+/// Lets the REST catalog of `target` give out the credentials for its warehouse, or else only the encryption.
+pub fn connect_stores(target: &IcebergTarget, runtime: &Arc<IoRuntime>, stores: &mut ObjectStores) {
+    let Some(config) = &target.rest else { return };
+    let catalog = Arc::new(Vending::new(config.clone(), &target.storage, Arc::clone(runtime)));
+    if config.vended_credentials {
+        stores.vend(&target.warehouse, &target.storage, catalog);
+    } else {
+        stores.encrypt(&target.warehouse, catalog);
+    }
 }
 
 /// Commits updates to the table whose metadata file is `base`. Only the table tells whether they were applied.

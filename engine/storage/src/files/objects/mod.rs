@@ -15,13 +15,15 @@ use skein_model::ids::TableName;
 
 use super::connector::EMPTY_NAME;
 use super::download;
+use super::environment::Purpose;
 use super::store_errors::invalid;
-use super::vended::{Vended, VendedStores, Vendor, table_bucket};
+use super::vended::{BESIDE, Vended, VendedStores, Vendor, table_bucket};
 use crate::io_runtime::IoRuntime;
 use crate::scheduler::Scheduler;
 use crate::threads::lock;
 
 mod clients;
+mod encryption;
 mod errors;
 mod listing;
 #[cfg(test)]
@@ -29,18 +31,39 @@ mod tests;
 
 pub(super) use clients::client;
 pub use clients::google_tokens;
+pub use encryption::{Encryption, EncryptionSource};
+
+/// Clients that are kept before those that encrypt are dropped. A catalog may have a key for each table.
+const MAX_CLIENTS: usize = 256;
 
 /// The object stores of a node's connections.
 #[derive(Debug, Default)]
 pub struct ObjectStores {
     /// Options by the root of a bucket (`s3://bucket`).
     options: BTreeMap<String, StorageOptions>,
-    open: Mutex<BTreeMap<String, Arc<dyn ObjectStore>>>,
+    open: Mutex<BTreeMap<ClientKey, Arc<dyn ObjectStore>>>,
     /// Options for the buckets of S3 Tables that catalogs have named.
     table_buckets: Mutex<BTreeMap<String, StorageOptions>>,
     /// Warehouses whose catalogs give out credentials.
     vended: Vec<VendedStores>,
+    /// The catalogs of the other warehouses in S3, by [`s3_folder`].
+    catalogs: BTreeMap<String, Arc<dyn EncryptionSource>>,
+    /// The encryption that catalogs have named for tables and warehouses, by [`s3_folder`].
+    encryptions: Mutex<BTreeMap<String, Encryption>>,
     pub(super) scheduler: Arc<Scheduler>,
+}
+
+/// Encryption is a setting of a whole client, so a bucket or folder has one client for each.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ClientKey {
+    pub(super) place: String,
+    pub(super) encryption: Encryption,
+}
+
+/// The one spelling of a location in S3.
+fn s3_folder(location: &str) -> Option<String> {
+    let (root, key) = in_store(location).filter(|(root, _)| root.starts_with("s3://"))?;
+    Some(format!("{root}/{key}").trim_end_matches('/').to_owned())
 }
 
 /// An object: the store that has it, and its key.
@@ -71,13 +94,7 @@ impl ObjectStores {
                 options.insert(root, storage.clone());
             }
         }
-        Self {
-            options,
-            open: Mutex::default(),
-            table_buckets: Mutex::default(),
-            vended: Vec::new(),
-            scheduler: Arc::new(Scheduler::new(runtime)),
-        }
+        Self { options, scheduler: Arc::new(Scheduler::new(runtime)), ..Self::default() }
     }
 
     /// From now on, what lies in the warehouse `location` is reached with the credentials that `vendor` gives out.
@@ -85,18 +102,46 @@ impl ObjectStores {
         self.vended.extend(VendedStores::new(location, options.clone(), vendor));
     }
 
-    /// The credentials that a catalog gives out for the table that `location` belongs to; none if the node has its own for that
-    /// place.
-    pub(super) fn credentials(&self, location: &str) -> io::Result<Option<Vended>> {
-        self.warehouse_of(location).map(|(warehouse, key)| warehouse.credentials(key)).transpose()
+    /// From now on, new files in the warehouse `location` are encrypted as its `catalog` says.
+    pub fn encrypt(&mut self, location: &str, catalog: Arc<dyn EncryptionSource>) {
+        self.catalogs.extend(s3_folder(location).map(|warehouse| (warehouse, catalog)));
     }
 
-    /// Takes credentials for the table that `location` belongs to from another process of this node.
-    pub(super) fn take_credentials(&self, location: &str, vended: Vended) -> io::Result<()> {
-        match self.warehouse_of(location) {
-            Some((warehouse, key)) => warehouse.take(key, vended),
-            None => Err(invalid(location, "no catalog gives out credentials for it")),
+    /// What a catalog gives out for the table that `location` belongs to, if anything.
+    pub(super) fn credentials(&self, location: &str) -> io::Result<Option<Vended>> {
+        if let Some((warehouse, key)) = self.warehouse_of(location) {
+            return Ok(Some(Vended::Keys(warehouse.credentials(key)?)));
         }
+        let Some(location) = s3_folder(location) else { return Ok(None) };
+        for folder in std::iter::successors(Some(location.as_str()), |folder| Some(folder.rsplit_once('/')?.0)) {
+            // A tombstone is stored beside its table.
+            let beside = folder.rsplit_once(BESIDE).filter(|(_, suffix)| !suffix.contains('/'));
+            if let Some(encryption) = self.noted_encryption(folder).or_else(|| self.noted_encryption(beside?.0)) {
+                return Ok(Some(Vended::Encryption(encryption)));
+            }
+            if let Some(catalog) = self.catalogs.get(folder) {
+                return Ok(Some(Vended::Encryption(catalog.encryption().map_err(io::Error::other)?)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Takes what a catalog gave out for the table at `location` from another process of this node.
+    pub(super) fn take_credentials(&self, location: &str, vended: Vended) -> io::Result<()> {
+        match (vended, self.warehouse_of(location)) {
+            (Vended::Keys(keys), Some((warehouse, key))) => warehouse.take(key, keys)?,
+            (Vended::Keys(_), None) => return Err(invalid(location, "no catalog gives out credentials for it")),
+            (Vended::Encryption(encryption), _) => self.note_encryption(location, encryption),
+        }
+        Ok(())
+    }
+
+    pub(super) fn note_encryption(&self, folder: &str, encryption: Encryption) {
+        lock(&self.encryptions).extend(s3_folder(folder).map(|folder| (folder, encryption)));
+    }
+
+    pub(super) fn noted_encryption(&self, folder: &str) -> Option<Encryption> {
+        lock(&self.encryptions).get(&s3_folder(folder)?).cloned()
     }
 
     pub(super) fn note_table(&self, name: &TableName, folder: &str, storage: Option<&StorageOptions>) {
@@ -128,28 +173,47 @@ impl ObjectStores {
     /// # Errors
     /// When it is no location of an object, or no connection has its bucket.
     pub(super) fn object(&self, location: &str) -> io::Result<Object> {
+        self.encrypted_object(location, Encryption::default())
+    }
+
+    /// The same for an object that will be written, with the encryption that its catalog asks for.
+    pub(super) fn new_object(&self, location: &str) -> io::Result<Object> {
+        let encryption = match self.credentials(location)? {
+            Some(Vended::Keys(keys)) => keys.encryption,
+            Some(Vended::Encryption(encryption)) => encryption,
+            None => Encryption::default(),
+        };
+        self.encrypted_object(location, encryption)
+    }
+
+    fn encrypted_object(&self, location: &str, encryption: Encryption) -> io::Result<Object> {
         let (root, key) = in_store(location).ok_or_else(|| invalid(location, "it names no object"))?;
         if key.contains("//") || key.contains(EMPTY_NAME) {
             return Err(self.io_error(errors::double_slash(location)));
         }
         let parsed = Key::parse(key).map_err(|error| invalid(location, &error.to_string()))?;
         let store = match self.warehouse(&root, key) {
-            Some(warehouse) => warehouse.store(key)?,
-            None => self.store(&root, location)?,
+            Some(warehouse) => warehouse.store(key, encryption)?,
+            None => self.store(ClientKey { place: root, encryption }, location)?,
         };
         Ok(Object { store, key: parsed, location: location.to_owned() })
     }
 
-    fn store(&self, root: &str, location: &str) -> io::Result<Arc<dyn ObjectStore>> {
+    fn store(&self, wanted: ClientKey, location: &str) -> io::Result<Arc<dyn ObjectStore>> {
         let mut open = lock(&self.open);
-        if let Some(store) = open.get(root) {
+        if let Some(store) = open.get(&wanted) {
             return Ok(Arc::clone(store));
         }
+        let root = &wanted.place;
         let table_buckets = lock(&self.table_buckets);
         let options = self.options.get(root).or_else(|| table_buckets.get(root));
         let options = options.ok_or_else(|| invalid(location, "no connection of this node has its bucket"))?;
-        let store = client(root, options, None).map_err(|error| invalid(root, &error.to_string()))?;
-        open.insert(root.to_owned(), Arc::clone(&store));
+        let options = wanted.encryption.applied_to(options.clone(), Purpose::Store, location)?;
+        let store = client(root, &options, None).map_err(|error| invalid(root, &error.to_string()))?;
+        if open.len() >= MAX_CLIENTS {
+            open.retain(|known, _| known.encryption == Encryption::default());
+        }
+        open.insert(wanted, Arc::clone(&store));
         Ok(store)
     }
 

@@ -162,3 +162,37 @@ fn a_key_with_two_slashes_fails_a_listing_only_if_it_may_have_rows() {
         }
     }
 }
+
+#[derive(Debug)]
+struct DefaultKey;
+
+fn kms(key: &str) -> Encryption {
+    let config = [("s3.sse.type", "kms"), ("s3.sse.key", key)].map(|(name, value)| (name.to_owned(), value.to_owned()));
+    Encryption::new(&config.into(), &BTreeMap::new())
+}
+
+impl EncryptionSource for DefaultKey {
+    fn encryption(&self) -> Result<Encryption, skein_model::data_plane::Failure> {
+        Ok(kms("warehouse"))
+    }
+}
+
+#[test]
+fn a_file_is_encrypted_as_the_nearest_table_or_warehouse_says() {
+    let mut stores = ObjectStores::default();
+    stores.encrypt("s3a://lake/w/", Arc::new(DefaultKey));
+    stores.note_encryption("s3://lake/w/db/t", kms("table"));
+    for (location, expected) in [
+        ("s3a://lake/w/db/t/data/1.parquet", Some("table")),
+        ("s3://lake/w/db/t_skein_tombstone_1/metadata/1.json", Some("table")),
+        ("s3://lake/w/db/t2/data/1.parquet", Some("warehouse")),
+        ("s3://lake/w2/db/t/data/1.parquet", None),
+        ("gs://lake/w/db/t/data/1.parquet", None),
+    ] {
+        let found = stores.credentials(location).unwrap().map(|vended| match vended {
+            Vended::Encryption(encryption) => encryption,
+            Vended::Keys(_) => panic!("nobody gives out keys"),
+        });
+        assert_eq!(found, expected.map(kms), "{location}");
+    }
+}

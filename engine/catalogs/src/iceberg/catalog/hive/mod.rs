@@ -11,14 +11,16 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, OnceLock};
 
 use skein_engine_storage::files::{Files, MetadataSource};
-use skein_model::connection::{HiveCatalog as Config, Kerberos};
+use skein_model::connection::{CatalogAbilities, HiveCatalog as Config, Kerberos};
 use skein_model::data_plane::{
     Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, Service,
 };
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
+use skein_model::plan::PlanTarget;
 use skein_model::problem::{Code, Problem};
 
+use super::widths::{ColumnWidths, fits, one_line};
 use super::{Catalog, Known, Listed, TableCommit, metadata};
 use crate::iceberg::head;
 use crate::metastore::{Column, MetastoreError, NewTable, Session, WithoutLocks};
@@ -41,6 +43,12 @@ const OF_ONE_SNAPSHOT: [&str; 7] =
 const NO_STATISTICS: &str = "DO_NOT_UPDATE_STATS";
 /// To whom tables belong whose metadata names nobody.
 const OWNER: &str = "skein";
+/// The widths in the metastore's `package.jdo`, which are the same from Hive 2.3 to 4.0.
+const WIDTHS: ColumnWidths = ColumnWidths { name: 767, type_text: 32_672 };
+const DATABASE_CHARS: usize = 128;
+const OWNER_CHARS: usize = 767;
+const KEY_CHARS: usize = 256;
+const VALUE_CHARS: usize = 32_672;
 
 /// A Hive Metastore.
 #[derive(Debug)]
@@ -112,7 +120,9 @@ impl HiveCatalog {
         let columns = columns(columns(true) != columns(false) && self.knows_zones()?);
         let mut properties: BTreeMap<String, String> =
             metadata.properties().iter().map(|(key, value)| (key.clone(), value.clone())).collect();
-        let owner = properties.get("owner").cloned().unwrap_or_else(|| OWNER.to_owned());
+        let owner = one_line(properties.get("owner").map_or(OWNER, String::as_str), OWNER_CHARS);
+        // Part of a value could mislead its readers, who find all properties in the metadata file.
+        properties.retain(|key, value| fits(key, KEY_CHARS) && fits(value, VALUE_CHARS));
         for (key, value) in [
             ("EXTERNAL", "TRUE"),
             (NO_STATISTICS, "true"),
@@ -283,6 +293,23 @@ impl Catalog for HiveCatalog {
             }
         }
         Ok(tables)
+    }
+
+    fn fit_for(&self, name: &TableName) -> Result<(), Failure> {
+        let both = format!("{}{}", name.database, name.table);
+        let why = if !both.is_ascii() || !fits(&name.database, DATABASE_CHARS) {
+            format!("its names are in ASCII, and a database's has at most {DATABASE_CHARS} characters")
+        } else if both.contains('-') && self.session()?.is_before_hive_4()? {
+            "before Hive 4, its names have only letters, digits and `_`".to_owned()
+        } else {
+            return Ok(());
+        };
+        let what = format!("The metastore cannot hold {name}");
+        Err(Failure::permanent(Problem::new(Code::TargetNameInvalid, what, why, "Change the policy's target name")))
+    }
+
+    fn abilities_for(&self, table: &PlanTarget) -> Result<CatalogAbilities, Failure> {
+        WIDTHS.abilities_for(table, |field| types::column(field, true))
     }
 
     fn prepare(&self, name: &TableName) -> Result<(), Failure> {

@@ -5,12 +5,14 @@
 use iceberg::spec::PrimitiveType::{Time, TimestampNs, Timestamptz, TimestamptzNs, Uuid};
 use iceberg::spec::{NestedField, Type};
 
+use crate::iceberg::catalog::widths::{COMMENT_CHARS, one_line};
 use crate::iceberg::schema::plan_type;
 use crate::metastore::Column;
 
 /// A column, for a catalog that has a type for timestamps with `zones` or one that has none.
 pub(crate) fn column(field: &NestedField, zones: bool) -> Column {
-    Column { name: field.name.clone(), type_text: text(&field.field_type, zones), comment: field.doc.clone() }
+    let comment = field.doc.as_ref().map(|doc| one_line(doc, COMMENT_CHARS));
+    Column { name: field.name.clone(), type_text: text(&field.field_type, zones), comment }
 }
 
 fn text(of: &Type, zones: bool) -> String {
@@ -63,5 +65,11 @@ mod tests {
         assert_eq!(types, expected);
         assert_eq!(column(&schema.as_struct().fields()[2], false).type_text, "timestamp", "Hive 2 has no other");
         assert_eq!(columns[0].comment.as_deref(), Some("the number"));
+    }
+
+    #[test]
+    fn a_long_comment_is_shortened_to_the_width_of_both_catalogs() {
+        let field = NestedField::optional(1, "id", Type::Primitive(Uuid)).with_doc("x".repeat(257));
+        assert_eq!(column(&field, false).comment, Some("x".repeat(255)));
     }
 }

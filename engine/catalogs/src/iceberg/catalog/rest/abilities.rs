@@ -1,16 +1,20 @@
 //! Asks a REST catalog what it can do, with requests that change no table: a staged creation, and a commit without updates.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
-use skein_model::connection::{Ability, CatalogAbilities};
+use skein_model::connection::{Ability, CatalogAbilities, is_object};
 use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::TableName;
+use skein_model::plan::PlanTarget;
 use skein_model::problem::ProblemKind;
 
 use super::client::{Answer, Client, Effect};
 use super::endpoints::Endpoint;
-use super::{RestCatalog, table_path};
+use super::{Loaded, RestCatalog, table_path};
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::catalog::trial::{SCRATCH, TAGS_IN_S3_TABLES, scratch_schema};
+use crate::iceberg::placed::creation_of;
 
 pub(super) const OTHER_METADATA: &str = "it keeps other metadata for a registered table than the table's file has, so its \
     readers may find the table empty. For SeaweedFS, roll the table back and set rest.managedLocations";
@@ -20,7 +24,75 @@ pub(super) fn ask(
     name: &TableName,
     new_format: Option<u8>,
 ) -> Result<CatalogAbilities, Failure> {
+    let mut found = declared(&catalog.client)?;
+    match new_format {
+        None if catalog.client.offers(Endpoint::UpdateTable)? => found.commits = commits(catalog, name)?,
+        Some(format) if catalog.stages()? => {
+            stage_scratch(&catalog.client, &name.database, format, &mut found)?;
+        }
+        _ => {}
+    }
+    Ok(found)
+}
+
+/// Stages the creation of a planned table. That is one request, unless the catalog refuses it.
+///
+/// A refusal may also mean that the catalog stages no tables, or that Skein may only register them. So it counts against the
+/// table only if a scratch table fares better.
+pub(super) fn ask_about(catalog: &RestCatalog, table: &PlanTarget) -> Result<CatalogAbilities, Failure> {
     let client = &catalog.client;
+    let database = &table.name.database;
+    let mut found = declared(client)?;
+    if !catalog.stages()? {
+        return Ok(found);
+    }
+    // A registration does not check the properties as a creation does, so they are left out.
+    let mut body = creation_of(table, BTreeMap::new())?;
+    // With vended keys, the location was staged to get them.
+    let has_location = !client.places_tables()? && !client.vends();
+    let mut name = SCRATCH;
+    if has_location {
+        // Lakekeeper lets a staged table hold its location until a table of the same name is registered.
+        name = table.name.table.as_str();
+        body["location"] = json!(catalog.files.published(&table.location));
+    }
+    catalog.note_accepted(&table.name, false);
+    let refusal = match stage(client, database, name, body) {
+        Ok(Answer::Ok(body)) => {
+            found.create = Ability::Present;
+            if table.format_version == 3 {
+                found.format_3 = keeps_format_3(client, &body)?;
+            }
+            catalog.note_config([table.location.as_str()], client.parsed::<Loaded>(&body)?.config.as_ref())?;
+            catalog.note_accepted(&table.name, true);
+            return Ok(found);
+        }
+        // Planning creates no namespace, so the table is staged again before its first batch.
+        Ok(Answer::NotFound(_)) => return Ok(found),
+        // A tombstone has the name.
+        Ok(Answer::Conflict(_)) => None,
+        Err(failure) if failure.unavailable.is_some() => return Err(failure),
+        Err(failure) if failure.class != Class::Permanent => None,
+        Err(failure) if has_location && may_be_about_leftovers(catalog, table, &failure) => None,
+        Err(failure) => Some(failure.problem.why),
+    };
+    let is_scratch_accepted = stage_scratch(client, database, table.format_version, &mut found)?;
+    if is_scratch_accepted && !matches!(found.format_3, Ability::Missing(_)) {
+        found.refusal = refusal;
+    }
+    catalog.note_accepted(&table.name, found.refusal.is_none());
+    Ok(found)
+}
+
+/// Lakekeeper stages a table only in an empty folder, but registers one among the files that an earlier run has left.
+fn may_be_about_leftovers(catalog: &RestCatalog, table: &PlanTarget, failure: &Failure) -> bool {
+    failure.problem.kind() != Some(ProblemKind::CatalogForbids)
+        && is_object(&table.location)
+        && catalog.files.has_folder(&table.location).unwrap_or(false)
+}
+
+/// The abilities that follow from the catalog's configuration.
+fn declared(client: &Client) -> Result<CatalogAbilities, Failure> {
     let mut found = CatalogAbilities::all(Ability::Unknown("the catalog does not tell".to_owned()));
     found.hosted = client.hosted();
     if client.is_s3_tables() {
@@ -30,25 +102,24 @@ pub(super) fn ask(
     }
     if !client.offers(Endpoint::UpdateTable)? {
         found.commits = Ability::Missing(format!("it has no endpoint {}", Endpoint::UpdateTable.spelt()));
-    } else if new_format.is_none() {
-        found.commits = commits(catalog, name)?;
-    }
-    // Asking for a table's keys has staged it already.
-    if let Some(format) = new_format
-        && (format == 3 || !client.vends())
-        && client.offers(Endpoint::CreateTable)?
-    {
-        found.create = match stage(client, &name.database, 2) {
-            Ok(Answer::Ok(_)) => Ability::Present,
-            Ok(Answer::NotFound(why) | Answer::Conflict(why)) => Ability::Unknown(why),
-            Err(failure) => of_failure(failure),
-        };
-        // A refusal is about the version only if the same request passes with version 2.
-        if format == 3 && found.create == Ability::Present {
-            found.format_3 = format_3(client, &name.database)?;
-        }
     }
     Ok(found)
+}
+
+/// Finds out whether tables of this format can be created. Returns false if the catalog refuses even the simplest one.
+fn stage_scratch(client: &Client, database: &str, format: u8, found: &mut CatalogAbilities) -> Result<bool, Failure> {
+    let answer = stage(client, database, SCRATCH, creation(SCRATCH, 2));
+    let is_accepted = answer.is_ok();
+    found.create = match answer {
+        Ok(Answer::Ok(_)) => Ability::Present,
+        Ok(Answer::NotFound(why) | Answer::Conflict(why)) => Ability::Unknown(why),
+        Err(failure) => of_failure(failure),
+    };
+    // A refusal is about the version only if the same request passes with version 2.
+    if format == 3 && found.create == Ability::Present {
+        found.format_3 = format_3(client, database)?;
+    }
+    Ok(is_accepted)
 }
 
 /// Creates an empty table where the catalog places it, unless Skein registers its tables there.
@@ -68,20 +139,25 @@ fn creation(table: &str, format: u8) -> Value {
     json!({"name": table, "schema": scratch_schema(), "properties": properties, "stage-create": false})
 }
 
-/// Always under one name, because Lakekeeper keeps a staged table until the next of that name replaces it.
-fn stage(client: &Client, database: &str, format: u8) -> Result<Answer, Failure> {
-    let mut body = creation(SCRATCH, format);
-    body["stage-create"] = json!(true);
-    client.post(&["namespaces", database, "tables"], &body, Effect::Probe)
+/// Stages a creation, which makes nothing visible. Lakekeeper keeps a staged table until the next of that name replaces it, so
+/// all that need no name of their own share [`SCRATCH`].
+pub(super) fn stage(client: &Client, database: &str, name: &str, mut creation: Value) -> Result<Answer, Failure> {
+    creation["name"] = json!(name);
+    creation["stage-create"] = json!(true);
+    client.post(&["namespaces", database, "tables"], &creation, Effect::Probe)
+}
+
+fn keeps_format_3(client: &Client, staged: &[u8]) -> Result<Ability, Failure> {
+    Ok(match client.parsed::<Value>(staged)?["metadata"]["format-version"].as_u64() {
+        Some(3) => Ability::Present,
+        Some(other) => Ability::Missing(format!("it makes a table of version {other} instead")),
+        None => Ability::Unknown("its response has no format version".to_owned()),
+    })
 }
 
 fn format_3(client: &Client, database: &str) -> Result<Ability, Failure> {
-    Ok(match stage(client, database, 3) {
-        Ok(Answer::Ok(body)) => match client.parsed::<Value>(&body)?["metadata"]["format-version"].as_u64() {
-            Some(3) => Ability::Present,
-            Some(other) => Ability::Missing(format!("it makes a table of version {other} instead")),
-            None => Ability::Unknown("its response has no format version".to_owned()),
-        },
+    Ok(match stage(client, database, SCRATCH, creation(SCRATCH, 3)) {
+        Ok(Answer::Ok(body)) => keeps_format_3(client, &body)?,
         Ok(Answer::NotFound(why) | Answer::Conflict(why)) => Ability::Unknown(why),
         Err(failure) if failure.class == Class::Permanent => Ability::Missing(failure.problem.why),
         Err(failure) => Ability::Unknown(failure.problem.why),
@@ -154,5 +230,72 @@ mod tests {
             let create = asked(vec![CONFIG, Reply::Answer(status, "")], Some(2)).create;
             assert_eq!([&commits, &create].map(discriminant), [discriminant(&expected); 2], "{status}");
         }
+    }
+
+    const FORBIDDEN: Reply = Reply::Answer(403, "Invalid locations");
+    const INVALID: Reply = Reply::Answer(400, "Invalid locations");
+    const NO_NAMESPACE: Reply = Reply::Answer(404, "");
+
+    fn planned() -> PlanTarget {
+        let mut table = skein_engine_testing::target(&[("id", "bigint"), ("day", "date")]);
+        table.partitioning = vec![skein_engine_testing::field("day", "month", "day_month")];
+        table.location = "s3://w/db/t".to_owned();
+        table
+    }
+
+    #[test]
+    fn one_staged_creation_has_the_real_table_and_tells_its_encryption() {
+        let staged = Reply::Answer(200, r#"{"metadata": {}, "config": {"s3.sse.type": "s3"}}"#);
+        let (catalog, requests) = stand_in(vec![CONFIG, staged]);
+        assert_eq!(ask_about(&catalog, &planned()).unwrap().refusal, None);
+        // A further request would fail.
+        catalog.accept(&planned(), true).unwrap();
+        let request = requests.iter().last().unwrap();
+        let body: Value = serde_json::from_str(&request[request.find('{').unwrap()..]).unwrap();
+        assert_eq!(body["stage-create"], true);
+        assert_eq!(body["name"], "t");
+        assert_eq!(body["location"], "s3://w/db/t");
+        assert_eq!(body["schema"]["fields"][1]["name"], "day");
+        assert_eq!(body["partition-spec"]["fields"][0]["transform"], "month");
+        let encryption = catalog.files.credentials("s3://w/db/t/data/1.parquet").unwrap();
+        assert!(format!("{encryption:?}").contains("AES256"), "{encryption:?}");
+    }
+
+    #[test]
+    fn a_refusal_counts_against_the_table_only_if_a_scratch_table_fares_better() {
+        for (real, scratch, is_refused) in [
+            (FORBIDDEN, VERSION_2, true),
+            (INVALID, VERSION_2, true),
+            (INVALID, NO_NAMESPACE, true),
+            (INVALID, INVALID, false),
+            (FORBIDDEN, FORBIDDEN, false),
+            (Reply::Answer(409, "a tombstone"), VERSION_2, false),
+            (Reply::Answer(500, ""), VERSION_2, false),
+        ] {
+            let (catalog, _requests) = stand_in(vec![CONFIG, real, scratch]);
+            let refusal = ask_about(&catalog, &planned()).unwrap().refusal;
+            assert_eq!(refusal.is_some(), is_refused, "{refusal:?}");
+            assert!(refusal.is_none_or(|why| why.contains("Invalid locations")));
+        }
+    }
+
+    #[test]
+    fn a_table_of_a_missing_namespace_is_staged_again_before_its_first_batch() {
+        let (catalog, _requests) = stand_in(vec![CONFIG, NO_NAMESPACE, FORBIDDEN, VERSION_2]);
+        assert_eq!(ask_about(&catalog, &planned()).unwrap().refusal, None);
+        let failure = catalog.accept(&planned(), true).unwrap_err();
+        assert_eq!(failure.class, Class::Permanent);
+        assert!(failure.problem.why.contains("Invalid locations"), "{failure}");
+    }
+
+    #[test]
+    fn a_node_that_has_not_planned_a_round_loads_the_table_once_for_its_encryption() {
+        let loaded = r#"{"metadata-location": "s3://w/db/t/metadata/1.json", "config": {"s3.sse.type": "s3"}}"#;
+        let (catalog, _requests) = stand_in(vec![CONFIG, Reply::Answer(200, loaded)]);
+        for _ in 0..2 {
+            catalog.accept(&planned(), false).unwrap();
+        }
+        let encryption = catalog.files.credentials("s3://w/db/t/data/1.parquet").unwrap();
+        assert!(format!("{encryption:?}").contains("AES256"), "{encryption:?}");
     }
 }

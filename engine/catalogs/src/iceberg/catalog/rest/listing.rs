@@ -40,7 +40,7 @@ pub(super) fn tables(client: &Client, scope: &DatabaseScope) -> Result<Vec<Liste
     let mut tables = Vec::new();
     let mut denied = Vec::new();
     for namespace in &names {
-        let exists = client.pages(&["namespaces", namespace, "tables"], |page: Tables| {
+        let exists = client.pages(&["namespaces", namespace, "tables"], &[], |page: Tables| {
             let names = page.identifiers.into_iter().map(|one| TableName::new(namespace.clone(), one.name));
             tables.extend(names.map(|name| Listed { name, metadata_location: None }));
             page.next_page_token

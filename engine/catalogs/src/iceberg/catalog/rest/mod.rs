@@ -8,6 +8,7 @@
 //! then register. Between these requests the name is free for a moment; whoever takes it then is seen by the next look.
 //! A table is removed without its files (`purgeRequested=false`), except in S3 Tables, which allows no such drop.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex};
 
@@ -15,6 +16,7 @@ use serde::Deserialize;
 use skein_engine_storage::failure::of_io;
 use skein_engine_storage::files::{Files, MetadataSource};
 use skein_engine_storage::io_runtime::IoRuntime;
+use skein_engine_storage::threads::lock;
 use skein_model::connection::{CatalogAbilities, CloudLogin, IcebergTarget, RestCatalog as Config, StorageOptions};
 use skein_model::data_plane::{
     Class, Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
@@ -22,16 +24,17 @@ use skein_model::data_plane::{
 };
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
+use skein_model::plan::PlanTarget;
 use uuid::Uuid;
 
-use super::{Catalog, Known, Listed};
+use super::{Catalog, Known, Listed, require_accepted};
 use crate::glue::Glue;
 use crate::iceberg::head::{self, Reported};
 use crate::iceberg::names::table_place;
 use client::{Answer, Client, Effect};
 use endpoints::Endpoint;
 use namespace::make_namespace;
-use vending::{Located, is_below, separate_folders, staging, vacate};
+use vending::{Located, is_below, separate_folders, vacate};
 
 mod abilities;
 mod client;
@@ -58,6 +61,8 @@ pub(super) struct RestCatalog {
     glue: Option<Glue>,
     /// Namespaces that are known to exist.
     namespaces: Mutex<Known>,
+    /// Tables that this process need not stage or load before it writes their files.
+    accepted: Mutex<Known>,
 }
 
 /// What is read of the answer to loading a table.
@@ -67,6 +72,7 @@ struct Loaded {
     metadata_location: Option<String>,
     #[serde(default)]
     metadata: LoadedMetadata,
+    config: Option<BTreeMap<String, String>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -92,21 +98,35 @@ impl RestCatalog {
             aws_storage,
             glue,
             namespaces: Mutex::default(),
+            accepted: Mutex::default(),
         }
     }
 
-    /// Stages the table, which creates nothing, to learn whether the catalog allows its location and Skein's rights.
-    fn probe(&self, name: &TableName) -> Result<(), Failure> {
-        if self.places_tables()?
-            || !self.client.confines()?
-            || !self.client.offers(Endpoint::CreateTable)?
-            || self.found(name)?.is_some()
-        {
-            return Ok(());
+    /// Whether the catalog may stage a creation. Both of AWS's endpoints refuse that.
+    fn stages(&self) -> Result<bool, Failure> {
+        Ok(self.client.offers(Endpoint::CreateTable)? && !self.client.is_s3_tables() && self.glue.is_none())
+    }
+
+    fn note_accepted(&self, name: &TableName, is_accepted: bool) {
+        let mut accepted = lock(&self.accepted);
+        if is_accepted {
+            accepted.0.insert(name.to_string());
+        } else {
+            accepted.0.remove(&name.to_string());
         }
-        let body = staging(&name.table, &format!("{}/{}/{}", self.warehouse, name.database, name.table));
-        // A missing namespace is probed when it has been created.
-        self.client.post(&["namespaces", &name.database, "tables"], &body, Effect::Probe).map(drop)
+    }
+
+    /// Notes the encryption for the folders of a table that was served with this `config`.
+    fn note_config<'a>(
+        &self,
+        folders: impl IntoIterator<Item = &'a str>,
+        config: Option<&BTreeMap<String, String>>,
+    ) -> Result<(), Failure> {
+        let encryption = self.client.encryption()?.of_table(config.unwrap_or(&BTreeMap::new()));
+        for folder in folders {
+            self.files.note_encryption(folder, encryption.clone());
+        }
+        Ok(())
     }
 
     /// A REST server over Java's `GlueCatalog` deletes the file of a registration that finds the name taken, also if an
@@ -182,6 +202,9 @@ impl Catalog for RestCatalog {
                 for folder in loaded.metadata.located.folders() {
                     self.files.note_table(name, folder, self.aws_storage.as_ref());
                 }
+                // A tombstone is stored elsewhere than the table that will take its place.
+                let usual = format!("{}/{}/{}", self.warehouse, name.database, name.table);
+                self.note_config(loaded.metadata.located.folders().chain([usual.as_str()]), loaded.config.as_ref())?;
                 // The file tells whose table it is, as in every other catalog. Readers believe the response instead.
                 let snapshot = loaded.metadata.current_snapshot_id;
                 let reported = loaded.metadata.table_uuid.map(|uuid| Reported { uuid, snapshot });
@@ -211,6 +234,10 @@ impl Catalog for RestCatalog {
         listing::tables(&self.client, databases)
     }
 
+    fn unlisted_namespaces(&self, databases: &DatabaseScope) -> Result<Vec<String>, Failure> {
+        namespace::nested_namespaces(&self.client, databases)
+    }
+
     fn fit_for(&self, name: &TableName) -> Result<(), Failure> {
         // Names are freed when a table is taken back, and when the next run takes a tombstone's place.
         let mut needed = vec![Endpoint::LoadTable, Endpoint::DropTable];
@@ -223,7 +250,7 @@ impl Catalog for RestCatalog {
         if !self.client.offers(Endpoint::CreateNamespace)? {
             make_namespace(&self.client, &name.database)?;
         }
-        self.probe(name)
+        self.note_config([self.warehouse.as_str()], None)
     }
 
     fn probe_read(&self, name: &TableName) -> Result<(), Failure> {
@@ -262,6 +289,10 @@ impl Catalog for RestCatalog {
         abilities::ask(self, name, new_format)
     }
 
+    fn abilities_for(&self, table: &PlanTarget) -> Result<CatalogAbilities, Failure> {
+        abilities::ask_about(self, table)
+    }
+
     fn lacks_tags(&self) -> Result<bool, Failure> {
         self.client.is_nessie()
     }
@@ -271,9 +302,18 @@ impl Catalog for RestCatalog {
     }
 
     fn prepare(&self, name: &TableName) -> Result<(), Failure> {
-        Known::once(&self.namespaces, &name.database, || {
-            make_namespace(&self.client, &name.database)?;
-            self.probe(name)
+        Known::once(&self.namespaces, &name.database, || make_namespace(&self.client, &name.database))
+    }
+
+    fn accept(&self, table: &PlanTarget, is_new: bool) -> Result<(), Failure> {
+        Known::once(&self.accepted, &table.name.to_string(), || {
+            if is_new {
+                return require_accepted(self, table);
+            }
+            if table.location.starts_with("s3") && self.files.noted_encryption(&table.location).is_none() {
+                self.load(&table.name)?;
+            }
+            Ok(())
         })
     }
 

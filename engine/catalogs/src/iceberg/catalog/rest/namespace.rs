@@ -2,9 +2,11 @@
 
 use serde::Deserialize;
 use skein_model::data_plane::Failure;
+use skein_model::glob::DatabaseScope;
 
 use super::client::{Answer, Client, Effect};
 use super::endpoints::Endpoint;
+use crate::iceberg::catalog::selection::is_refusal;
 
 /// One page of a list of namespaces.
 #[derive(Deserialize)]
@@ -17,12 +19,34 @@ struct Namespaces {
 
 /// All namespaces of one level: others are no names of datasets.
 pub(super) fn namespaces(client: &Client) -> Result<Vec<String>, Failure> {
-    let mut names: Vec<String> = Vec::new();
-    let told = client.pages(&["namespaces"], |page: Namespaces| {
-        names.extend(page.namespaces.into_iter().filter_map(|levels| <[String; 1]>::try_from(levels).ok()).flatten());
+    let listed = list(client, &[])?.ok_or_else(|| client.refused("it has no list of namespaces"))?;
+    Ok(listed.into_iter().filter(|levels| levels.len() == 1).flatten().collect())
+}
+
+/// The namespaces directly below those of the scope, as `parent.child`.
+pub(super) fn nested_namespaces(client: &Client, scope: &DatabaseScope) -> Result<Vec<String>, Failure> {
+    let mut nested = Vec::new();
+    let parents = scope.named().map_or_else(|| namespaces(client), |named| Ok(Vec::from_iter(named)))?;
+    for parent in parents.iter().filter(|name| scope.includes(name)) {
+        let listed = match list(client, &[("parent", parent)]) {
+            // A catalog without nested namespaces may refuse the parameter, or ignore it.
+            Err(failure) if is_refusal(&failure) => None,
+            listed => listed?,
+        };
+        let children = listed.into_iter().flatten().filter(|levels| levels.len() > 1 && levels[0] == *parent);
+        nested.extend(children.map(|levels| levels.join(".")));
+    }
+    Ok(nested)
+}
+
+/// The levels of each namespace; `None` if there is no such list.
+fn list(client: &Client, filter: &[(&str, &str)]) -> Result<Option<Vec<Vec<String>>>, Failure> {
+    let mut all = Vec::new();
+    let exists = client.pages(&["namespaces"], filter, |page: Namespaces| {
+        all.extend(page.namespaces);
         page.next_page_token
     })?;
-    if told { Ok(names) } else { Err(client.refused("it has no list of namespaces")) }
+    Ok(exists.then_some(all))
 }
 
 /// Sees to it that `namespace` exists: makes it, unless it is there or somebody else has to make it.

@@ -1,10 +1,11 @@
 //! Publishing in a REST catalog that chooses its tables' locations: create, then commit.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use skein_engine_storage::files::MetadataSource;
 use skein_model::data_plane::{Class, Failure, RegisterRequest, Registered, ReserveRequest};
 use skein_model::ids::TableName;
 
+use super::abilities::stage;
 use super::client::{Answer, Effect};
 use super::namespace::make_namespace;
 use super::{RestCatalog, table_path};
@@ -37,10 +38,7 @@ impl RestCatalog {
     /// Stages the creation, which creates nothing. If the catalog does not tell, `filling` refuses ids that have moved.
     fn renumbers_columns(&self, database: &str, creation: &Value) -> Result<bool, Failure> {
         make_namespace(&self.client, database)?;
-        let mut body = creation.clone();
-        body["name"] = json!(SCRATCH);
-        body["stage-create"] = json!(true);
-        match self.client.post(&["namespaces", database, "tables"], &body, Effect::Probe) {
+        match stage(&self.client, database, SCRATCH, creation.clone()) {
             Ok(Answer::Ok(staged)) => Ok(is_renumbered(creation, &self.client.parsed::<Value>(&staged)?["metadata"])),
             Ok(Answer::NotFound(_) | Answer::Conflict(_)) => Ok(false),
             // Not every catalog stages tables.

@@ -3,7 +3,7 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
-use skein_engine_storage::files::Vendor;
+use skein_engine_storage::files::{Encryption, Vendor};
 use skein_model::data_plane::Class;
 use skein_model::ids::ConnectionName;
 use skein_model::problem::ProblemKind;
@@ -499,9 +499,10 @@ fn the_keys_of_a_staged_table_are_renewed_at_the_credentials_endpoint() {
 fn a_vended_key_of_kms_and_virtual_hosting_reach_the_store() {
     let more = r#", "s3.sse.type": "kms", "s3.sse.key": "arn:k", "s3.endpoint": "https://s3.amazonaws.com", "s3.path-style-access": "false""#;
     let (catalog, _asked) = stand_in(vec![CONFIG, keys_for("s3://w/db/t", more)]);
-    let options = vending(&catalog).vend(&TableName::new("db", "t"), "s3://w/db/t").unwrap().options;
-    let taken = ["aws_server_side_encryption", "aws_sse_kms_key_id", "aws_endpoint"].map(|name| options[name].expose());
-    assert_eq!(taken, ["aws:kms", "arn:k", "https://w.s3.amazonaws.com"]);
+    let keys = vending(&catalog).vend(&TableName::new("db", "t"), "s3://w/db/t").unwrap();
+    assert_eq!(keys.options["aws_endpoint"].expose(), "https://w.s3.amazonaws.com");
+    let config = [("s3.sse.type", "kms"), ("s3.sse.key", "arn:k")].map(|(name, value)| (name.into(), value.into()));
+    assert_eq!(keys.encryption, Encryption::default().of_table(&config.into()));
 }
 
 #[test]
@@ -513,13 +514,12 @@ fn a_folder_that_the_catalog_named_by_uuids_creates_no_namespace() {
 }
 
 #[test]
-fn a_location_that_polaris_forbids_is_refused_in_its_words_before_any_copy() {
-    let polaris = Reply::Answer(200, r#"{"defaults": {"default-base-location": "s3://other"}}"#);
-    let forbidden = Reply::Answer(403, r#"{"error": {"message": "Invalid locations", "type": "ForbiddenException"}}"#);
-    let (catalog, asked) = stand_in(vec![polaris, MISSING, forbidden]);
-    let failure = catalog.fit_for(&name()).unwrap_err();
-    assert!(failure.class == Class::Permanent && failure.problem.why.contains("Invalid locations"), "{failure}");
-    assert!(asked.iter().last().unwrap().contains(r#""location":"s3://w/db/t x""#));
+fn nested_namespaces_are_named_where_the_catalog_lists_them() {
+    let top = || Reply::Answer(200, r#"{"namespaces": [["sales"], ["flat"], ["strict"]]}"#);
+    let nested = Reply::Answer(200, r#"{"namespaces": [["sales", "eu"]]}"#);
+    let (catalog, asked) = stand_in(vec![CONFIG, top(), nested, top(), Reply::Answer(400, "")]);
+    assert_eq!(catalog.unlisted_namespaces(&DatabaseScope::All).unwrap(), ["sales.eu"]);
+    assert_eq!(asked.iter().nth(2).unwrap(), "GET /v1/a/b/namespaces?parent=sales");
 }
 
 #[test]

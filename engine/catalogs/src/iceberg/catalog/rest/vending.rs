@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use serde::Deserialize;
-use skein_engine_storage::files::{BESIDE, Vended, Vendor};
+use skein_engine_storage::files::{BESIDE, Encryption, EncryptionSource, VendedKeys, Vendor};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_model::connection::{ENDPOINTS, RestCatalog as Config, StorageOptions, in_store};
 use skein_model::data_plane::Failure;
@@ -38,8 +38,6 @@ const PLACES: [(&str, &str); 3] =
 /// The store's address among `object_store`'s options.
 const ENDPOINT: &str = "aws_endpoint";
 const HOSTED: &str = "aws_virtual_hosted_style_request";
-/// Kinds of server-side encryption: Iceberg's names and S3's.
-const ENCRYPTIONS: [(&str, &str); 3] = [("kms", "aws:kms"), ("dsse-kms", "aws:kms:dsse"), ("s3", "AES256")];
 
 /// What follows a table's name where that is taken.
 const FOR_STAGING: &str = "_skein_staging";
@@ -61,7 +59,7 @@ fn owner(folder: &str) -> &str {
 }
 
 /// The request that stages a table without columns.
-pub(super) fn staging(name: &str, location: &str) -> serde_json::Value {
+fn staging(name: &str, location: &str) -> serde_json::Value {
     let schema = serde_json::json!({"type": "struct", "schema-id": 0, "fields": []});
     serde_json::json!({ "name": name, "location": location, "schema": schema, "stage-create": true })
 }
@@ -193,8 +191,14 @@ impl Vending {
     }
 }
 
+impl EncryptionSource for Vending {
+    fn encryption(&self) -> Result<Encryption, Failure> {
+        self.client.encryption().cloned()
+    }
+}
+
 impl Vendor for Vending {
-    fn vend(&self, table: &TableName, location: &str) -> Result<Vended, Failure> {
+    fn vend(&self, table: &TableName, location: &str) -> Result<VendedKeys, Failure> {
         let answer = self.ask(table, location)?;
         if !answer.metadata.has_folder(location) {
             let why = format!("{table} lies in {} there, and not in {location}", answer.metadata.location);
@@ -205,7 +209,7 @@ impl Vendor for Vending {
         } else {
             "it was asked with X-Iceberg-Access-Delegation, and answers without keys for S3"
         };
-        let mut vended = answer.credentials(location).ok_or_else(|| {
+        let mut vended = answer.credentials(location, self.client.encryption()?).ok_or_else(|| {
             let mut failure = self.client.refused(&format!("it gives no credentials for {location}: {why}"));
             failure.problem.next = "Turn on credential vending (STS) in the catalog, or remove rest.vendedCredentials \
                 and give the connection its own access to the store"
@@ -239,7 +243,7 @@ impl Vendor for Vending {
 
 impl Delegated {
     /// The credentials of the longest prefix that `location` lies below; catalogs of before that had them beside the table.
-    fn credentials(mut self, location: &str) -> Option<Vended> {
+    fn credentials(mut self, location: &str, encryption: &Encryption) -> Option<VendedKeys> {
         let of_place = self.storage_credentials.into_iter().filter(|one| is_below(location, &one.prefix));
         if let Some(best) = of_place.max_by_key(|one| one.prefix.len()) {
             self.config.extend(best.config);
@@ -256,18 +260,13 @@ impl Delegated {
             let hosted = if path_style == "true" { "false" } else { "true" };
             options.insert(HOSTED.to_owned(), Secret::new(hosted));
         }
-        let kind = config.get("s3.sse.type").map(|kind| kind.to_ascii_lowercase());
-        if let Some((_, ours)) = ENCRYPTIONS.iter().find(|(theirs, _)| kind.as_deref() == Some(theirs)) {
-            options.insert("aws_server_side_encryption".to_owned(), Secret::new(*ours));
-            let key = config.remove("s3.sse.key").filter(|_| ours.contains("kms"));
-            options.extend(key.map(|key| ("aws_sse_kms_key_id".to_owned(), Secret::new(key))));
-        }
-        Some(Vended {
+        Some(VendedKeys {
             key_id: config.remove(KEY_ID)?,
             secret_key: Secret::new(config.remove(SECRET_KEY)?),
             session_token: config.remove(SESSION_TOKEN).map(Secret::new),
             expires_at: expires.map(|millis| UNIX_EPOCH + Duration::from_millis(millis)),
             options,
+            encryption: encryption.of_table(&config),
         })
     }
 }
@@ -285,7 +284,10 @@ mod tests {
     use super::*;
 
     fn key(answer: &str, location: &str) -> Option<String> {
-        serde_json::from_str::<Delegated>(answer).unwrap().credentials(location).map(|vended| vended.key_id)
+        serde_json::from_str::<Delegated>(answer)
+            .unwrap()
+            .credentials(location, &Encryption::default())
+            .map(|vended| vended.key_id)
     }
 
     #[test]
@@ -320,7 +322,10 @@ mod tests {
     fn the_place_and_the_end_are_taken_over() {
         let answer = r#"{"metadata": {"location": "s3://w/db/t"}, "config": {"s3.access-key-id": "a", "s3.secret-access-key": "x",
             "s3.endpoint": "http://e", "client.region": "r", "s3.path-style-access": "true", "s3.session-token-expires-at-ms": "1000"}}"#;
-        let vended = serde_json::from_str::<Delegated>(answer).unwrap().credentials("s3://w/db/t").unwrap();
+        let vended = serde_json::from_str::<Delegated>(answer)
+            .unwrap()
+            .credentials("s3://w/db/t", &Encryption::default())
+            .unwrap();
         let options: Vec<(&str, &str)> =
             vended.options.iter().map(|(name, value)| (name.as_str(), value.expose())).collect();
         assert_eq!(

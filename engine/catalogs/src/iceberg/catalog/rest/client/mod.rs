@@ -3,6 +3,7 @@
 //! In: paths and bodies. Out: [`Answer`], failures that say whether the thing may have happened. Holds: the connection
 //! pool, the prefix and the endpoints that the catalog told. Not here: what is asked, tokens (`token`).
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -10,6 +11,7 @@ use reqwest::{Method, RequestBuilder, StatusCode, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use skein_engine_storage::files::Encryption;
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::outgoing::{self, MAX_ANSWER_BYTES, body_of};
 use skein_engine_storage::threads::lock;
@@ -80,17 +82,16 @@ struct ServerConfig {
     /// The root of all paths, `…/v1/<prefix>`.
     root: Url,
     endpoints: Offered,
-    /// Whether it confines tables to the locations of their namespaces, as Polaris does.
-    confines: bool,
+    encryption: Encryption,
     is_nessie: bool,
 }
 
 #[derive(Deserialize)]
 struct CatalogConfig {
     #[serde(default)]
-    defaults: std::collections::HashMap<String, String>,
+    defaults: BTreeMap<String, String>,
     #[serde(default)]
-    overrides: std::collections::HashMap<String, String>,
+    overrides: BTreeMap<String, String>,
     endpoints: Option<Vec<String>>,
 }
 
@@ -113,9 +114,9 @@ impl Client {
         Self { config, runtime, http: OnceLock::new(), told: OnceLock::new(), token: Mutex::default(), cloud }
     }
 
-    /// Whether the catalog confines tables to the locations of their namespaces.
-    pub(super) fn confines(&self) -> Result<bool, Failure> {
-        Ok(self.told()?.confines)
+    /// The encryption that the catalog's configuration asks for.
+    pub(super) fn encryption(&self) -> Result<&Encryption, Failure> {
+        Ok(&self.told()?.encryption)
     }
 
     /// Whether the catalog says that it is Nessie.
@@ -180,11 +181,13 @@ impl Client {
     pub(super) fn pages<T: DeserializeOwned>(
         &self,
         path: &[&str],
+        filter: &[(&str, &str)],
         mut keep: impl FnMut(T) -> Option<String>,
     ) -> Result<bool, Failure> {
         let mut token: Option<String> = None;
         loop {
-            let query: Vec<(&str, &str)> = token.iter().map(|token| ("pageToken", token.as_str())).collect();
+            let mut query = filter.to_vec();
+            query.extend(token.iter().map(|token| ("pageToken", token.as_str())));
             let next = match self.call(Method::GET, path, &query, None, Effect::Repeatable, &[])? {
                 Answer::Ok(body) => keep(self.parsed(&body)?).filter(|token| !token.is_empty()),
                 Answer::NotFound(_) => return Ok(false),
@@ -408,12 +411,12 @@ impl Client {
             root.set_path(&path);
         }
         let is_nessie = told("nessie.is-nessie-catalog").is_some_and(|value| value == "true");
-        let confines = told("default-base-location").is_some();
+        let encryption = Encryption::new(&config.defaults, &config.overrides);
         Ok(self.told.get_or_init(|| ServerConfig {
             root,
             is_nessie,
             endpoints: Offered::of(config.endpoints),
-            confines,
+            encryption,
         }))
     }
 
