@@ -2,6 +2,7 @@
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::{Arc, Mutex};
 use std::thread;
 
 use skein_model::connection::{Authentication, HiveMetastore};
@@ -33,31 +34,29 @@ pub fn serve(framed: bool, mut answer: impl FnMut(&str, i32) -> Reaction + Send 
     serve_requests(framed, move |call, sequence, _| answer(call, sequence))
 }
 
-/// The same, where `answer` also gets the bytes of each request.
-pub fn serve_requests(
-    framed: bool,
-    mut answer: impl FnMut(&str, i32, &[u8]) -> Reaction + Send + 'static,
-) -> SocketAddr {
+/// The same, where `answer` also gets the bytes of each request. Each connection has its own thread.
+pub fn serve_requests(framed: bool, answer: impl FnMut(&str, i32, &[u8]) -> Reaction + Send + 'static) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
+    let answer = Arc::new(Mutex::new(answer));
     thread::spawn(move || {
-        let mut silent = Vec::new();
         for stream in listener.incoming() {
             let mut stream = stream.unwrap();
-            while let Some((call, sequence, bytes)) = request(&stream, framed) {
-                // Whoever asked may have hung up on a long answer.
-                match answer(&call, sequence, &bytes) {
-                    Reaction::Send(bytes) => drop(stream.write_all(&bytes)),
-                    Reaction::SendAndClose(bytes) => {
-                        drop(stream.write_all(&bytes));
-                        break;
-                    }
-                    Reaction::Silence => {
-                        silent.push(stream.try_clone().unwrap());
-                        break;
+            let answer = Arc::clone(&answer);
+            thread::spawn(move || {
+                while let Some((call, sequence, bytes)) = request(&stream, framed) {
+                    let reaction = answer.lock().unwrap()(&call, sequence, &bytes);
+                    // The caller may have hung up on a long answer.
+                    match reaction {
+                        Reaction::Send(bytes) => drop(stream.write_all(&bytes)),
+                        Reaction::SendAndClose(bytes) => {
+                            drop(stream.write_all(&bytes));
+                            break;
+                        }
+                        Reaction::Silence => {}
                     }
                 }
-            }
+            });
         }
     });
     address

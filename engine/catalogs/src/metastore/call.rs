@@ -6,7 +6,7 @@ use std::cell::Cell;
 use std::io::{BufRead, BufReader};
 use std::time::Instant;
 
-use skein_engine_storage::transport::{frame, frame_length};
+use skein_engine_storage::transport::{Link, frame, frame_length};
 use thrift::protocol::{TBinaryInputProtocol, TInputProtocol, TMessageType, TType};
 
 use super::channel::Channel;
@@ -37,7 +37,36 @@ impl<T> Answer<T> {
 impl Session {
     /// Calls `name`. `read` reads the result, which is a `result_type`; the exception in field `declared` is one
     /// that the caller expects.
+    ///
+    /// The metastore may have closed a pooled connection. A read is then sent again. A change must not be, because it may have been
+    /// applied, so it never uses a connection that has not answered in this session.
     pub(super) fn call<T>(
+        &mut self,
+        name: &'static str,
+        arguments: &[Field],
+        declared: Option<i16>,
+        result_type: TType,
+        read: impl FnOnce(&mut dyn TInputProtocol) -> thrift::Result<T>,
+    ) -> Result<T, MetastoreError> {
+        let mut read = Some(read);
+        loop {
+            if self.may_be_closed && !name.starts_with("get_") {
+                self.open = None;
+            }
+            let may_repeat = std::mem::take(&mut self.may_be_closed) && self.open.is_some();
+            let read_once = |input: &mut dyn TInputProtocol| read.take().expect("a result is read only once")(input);
+            match self.call_once(name, arguments, declared, result_type, read_once) {
+                Err(MetastoreError::Broken { .. }) if may_repeat && read.is_some() => {}
+                answer => {
+                    self.has_failed |=
+                        !matches!(answer, Ok(_) | Err(MetastoreError::Declared | MetastoreError::UnknownCall { .. }));
+                    return answer;
+                }
+            }
+        }
+    }
+
+    fn call_once<T>(
         &mut self,
         name: &'static str,
         arguments: &[Field],
@@ -47,7 +76,13 @@ impl Session {
     ) -> Result<T, MetastoreError> {
         self.sequence = self.sequence.wrapping_add(1);
         let left = Cell::new(MAX_ANSWER_BYTES);
-        let answer = self.exchange(name, arguments, &left, result_type, read);
+        let mut open = self.open.take().map_or_else(|| self.endpoint.connect(), Ok)?;
+        self.address.clone_from(&open.address);
+        let answer = self.exchange(&mut open.link, name, arguments, &left, result_type, read);
+        match answer {
+            Ok(_) => self.open = Some(open),
+            Err(_) => self.endpoint.close_idle(),
+        }
         let address = || self.address.to_string();
         match answer {
             Ok(Answer::Result(result)) => Ok(result),
@@ -76,7 +111,8 @@ impl Session {
     }
 
     fn exchange<T>(
-        &mut self,
+        &self,
+        link: &mut Link,
         name: &str,
         arguments: &[Field],
         left: &Cell<u64>,
@@ -84,14 +120,14 @@ impl Session {
         read: impl FnOnce(&mut dyn TInputProtocol) -> thrift::Result<T>,
     ) -> thrift::Result<Answer<T>> {
         let mut request = tree::message(name, TMessageType::Call, self.sequence, arguments)?;
-        if self.framed {
+        if self.endpoint.framed {
             request = frame(&request)?;
         }
-        self.link.send(&request, Instant::now() + self.call_time)?;
-        if self.framed {
-            left.set(frame_length(&mut self.link)?.min(MAX_ANSWER_BYTES));
+        link.send(&request, Instant::now() + self.call_time)?;
+        if self.endpoint.framed {
+            left.set(frame_length(link)?.min(MAX_ANSWER_BYTES));
         }
-        let channel = Channel { link: &mut self.link, left };
+        let channel = Channel { link, left };
         let mut buffered = BufReader::with_capacity(READ_BYTES, channel);
         if let Some(service) = other_service(buffered.fill_buf()?) {
             let why = format!("the service at this port speaks {service}, and not plain Thrift");

@@ -3,7 +3,6 @@
 
 use std::time::{Duration, Instant};
 
-use skein_model::connection::MetastoreService;
 use skein_model::ids::TableName;
 use thrift::protocol::{TInputProtocol, TType};
 
@@ -87,10 +86,9 @@ fn abandoned(locks: &[ListedLock], own: i64, call_time: Duration) -> Vec<i64> {
 
 /// The fate of a change if the metastore refuses all locks, as one without the tables of transactions does.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum WithoutLocks<'a> {
+pub(crate) enum WithoutLocks {
     Fail,
-    /// The session may have to connect to this metastore again.
-    Proceed(MetastoreService<'a>),
+    Proceed,
 }
 
 impl Session {
@@ -98,12 +96,12 @@ impl Session {
     pub(crate) fn locked<T>(
         &mut self,
         name: &TableName,
-        without: WithoutLocks<'_>,
+        without: WithoutLocks,
         change: impl FnOnce(&mut Self) -> T,
     ) -> Result<T, MetastoreError> {
         let answer = self.call("lock", &[(1, lock_request(name))], None, TType::Struct, response);
-        if let (Err(error), WithoutLocks::Proceed(service)) = (&answer, without)
-            && self.lacks_locks(service, name, error)?
+        if let (Err(error), WithoutLocks::Proceed) = (&answer, without)
+            && self.lacks_locks(name, error)?
         {
             tracing::warn!(table = %name, %error, "the metastore gives no lock, so the table is changed without one");
             return Ok(change(self));
@@ -121,24 +119,14 @@ impl Session {
 
     /// Whether this error of a request for a lock means that the metastore has none. Hive 2 then closes the connection, which only
     /// counts if it does so for a list of locks too, and answers other calls.
-    fn lacks_locks(
-        &mut self,
-        service: MetastoreService<'_>,
-        name: &TableName,
-        error: &MetastoreError,
-    ) -> Result<bool, MetastoreError> {
+    fn lacks_locks(&mut self, name: &TableName, error: &MetastoreError) -> Result<bool, MetastoreError> {
         match error {
             MetastoreError::Told { .. } | MetastoreError::Failed { .. } | MetastoreError::UnknownCall { .. } => {
                 Ok(true)
             }
             MetastoreError::Broken { .. } => {
-                *self = Self::open(service)?;
                 self.databases()?;
-                if self.locks_of(name).is_ok() {
-                    return Ok(false);
-                }
-                *self = Self::open(service)?;
-                Ok(true)
+                Ok(self.locks_of(name).is_err())
             }
             _ => Ok(false),
         }
@@ -176,7 +164,7 @@ impl Session {
             self.command("heartbeat", &[(1, lock_id(id))], None)?;
         }
         let answer = self.command(call, arguments, declared);
-        if matches!(answer, Err(MetastoreError::Broken { .. })) {
+        if self.open.is_none() {
             self.lock = None;
         }
         answer
@@ -228,7 +216,7 @@ mod tests {
                 _ => Reaction::SendAndClose(Vec::new()),
             });
             let config = config(&[address]);
-            let without = WithoutLocks::Proceed(config.service());
+            let without = WithoutLocks::Proceed;
             let mut session = Session::open(config.service()).unwrap();
             let changed = session.locked(&TableName::new("db", "t"), without, Session::databases);
             assert_eq!(changed.ok(), (!has_locks).then_some(Ok(Vec::new())));

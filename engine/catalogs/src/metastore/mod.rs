@@ -1,8 +1,5 @@
-//! A client of the Hive Metastore: the few Thrift calls that tell of databases, tables and partitions, and those that make a name of
-//! an Iceberg table point at its metadata file (`write`).
-//!
-//! In: addresses and limits. Out: names, tables, partitions as the metastore has them. Holds: [`Session`], one connection for
-//! the calls of one look. Not here: what the answers mean for files (`source::metastore`).
+//! A client of the Hive Metastore: the Thrift calls that read databases, tables and partitions, and those that point a name at an
+//! Iceberg table's metadata file (`write`).
 //!
 //! Everything blocks. Every call has a deadline, and nothing is allocated for a size that an answer only claims.
 
@@ -16,6 +13,7 @@ mod error;
 pub mod fuzzing;
 mod locks;
 mod objects;
+mod pool;
 mod request;
 #[cfg(test)]
 mod tests;
@@ -24,11 +22,8 @@ pub mod tree;
 mod wire;
 mod write;
 
-use std::io;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use skein_engine_storage::kerberos::KerberosError;
-use skein_engine_storage::transport::{Link, Stream};
 use skein_model::connection::{MetastoreAddress, MetastoreService, Qop};
 use skein_model::ids::TableName;
 use thrift::protocol::TType;
@@ -38,6 +33,7 @@ pub use entries::change_entry;
 pub use error::MetastoreError;
 pub(crate) use locks::WithoutLocks;
 pub use objects::{Column, Partition, Storage, Table};
+use pool::{Endpoint, OpenLink};
 use request::{naming, table_request};
 use tree::{Value, text, texts};
 pub(crate) use write::NewTable;
@@ -47,12 +43,17 @@ const PAGE: usize = 500;
 /// Field of `NoSuchObjectException` in the answers to `get_table_req` and `get_table`.
 const NO_SUCH_TABLE: i16 = 2;
 
-/// A connection to a metastore. After an error it is of no more use: what comes next on it is not known.
+/// A series of calls to a metastore. Its connection goes to the process's pool afterwards, unless a call has failed.
 #[derive(Debug)]
 pub struct Session {
-    link: Link,
+    endpoint: Endpoint,
+    /// Absent after a call without a complete answer. The next call connects again.
+    open: Option<OpenLink>,
+    /// The address that was connected to last.
     address: MetastoreAddress,
-    framed: bool,
+    /// Whether the connection is from the pool and has not answered since, so that the metastore may have closed it.
+    may_be_closed: bool,
+    has_failed: bool,
     call_time: Duration,
     sequence: i32,
     /// The table lock that it holds.
@@ -61,37 +62,46 @@ pub struct Session {
 
 const NO_LIMIT: i16 = -1;
 
-fn connect(config: MetastoreService<'_>, address: &MetastoreAddress) -> io::Result<Link> {
-    let time = Duration::from_secs(config.connect_seconds);
-    let stream = Stream::open((&address.host, address.port), config.tls, config.ca_file, Instant::now() + time)?;
-    match config.kerberos() {
-        Some(service) => Link::with_kerberos(stream, service, &address.host, time),
-        None => Ok(Link::bare(stream)),
+impl Drop for Session {
+    fn drop(&mut self) {
+        if !self.has_failed
+            && let Some(open) = self.open.take()
+        {
+            self.endpoint.keep(open);
+        }
     }
 }
 
 impl Session {
-    /// Connects to the first address that answers.
+    /// Opens a new connection, for a caller that tests whether this is possible.
     pub fn open(config: MetastoreService<'_>) -> Result<Self, MetastoreError> {
-        let (mut said, mut kerberos) = (Vec::new(), None);
-        for address in config.addresses() {
-            match connect(config, &address) {
-                Ok(link) => {
-                    let call_time = Duration::from_secs(config.call_seconds);
-                    return Ok(Self { link, address, framed: config.framed, call_time, sequence: 0, lock: None });
-                }
-                Err(error) => {
-                    kerberos = kerberos.or_else(|| KerberosError::inside(&error).cloned());
-                    said.push(format!("{address}: {error}"));
-                }
-            }
-        }
-        Err(kerberos.map_or_else(|| MetastoreError::Unreachable { why: said.join("; ") }, MetastoreError::Kerberos))
+        Self::begin(config, None)
+    }
+
+    /// Uses an idle connection, if there is one.
+    pub fn pooled(config: MetastoreService<'_>) -> Result<Self, MetastoreError> {
+        Self::begin(config, Endpoint::of(config).take_idle())
+    }
+
+    fn begin(config: MetastoreService<'_>, idle: Option<OpenLink>) -> Result<Self, MetastoreError> {
+        let endpoint = Endpoint::of(config);
+        let may_be_closed = idle.is_some();
+        let open = idle.map_or_else(|| endpoint.connect(), Ok)?;
+        Ok(Self {
+            endpoint,
+            address: open.address.clone(),
+            open: Some(open),
+            may_be_closed,
+            has_failed: false,
+            call_time: Duration::from_secs(config.call_seconds),
+            sequence: 0,
+            lock: None,
+        })
     }
 
     /// The protection that Kerberos gives its messages.
     pub fn qop(&self) -> Option<Qop> {
-        self.link.qop()
+        self.open.as_ref()?.link.qop()
     }
 
     /// Names of all databases.

@@ -65,7 +65,7 @@ pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -
         (_, catalog) => catalog,
     };
     let apply = || {
-        let mut session = Session::open(metastore.service())?;
+        let mut session = Session::pooled(metastore.service())?;
         let source = session.table_of(catalog, &request.dataset)?;
         let entry = match source.as_ref().filter(|table| !table.properties.contains_key("metadata_location")) {
             None => SourceEntry::Missing,
@@ -89,7 +89,7 @@ pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -
                 renames(request, [source, backup, target]).map_err(EntryError::Refused)?
             }
         };
-        session.swap(request, &renames, WithoutLocks::Proceed(metastore.service()))?;
+        session.swap(request, &renames)?;
         Ok(entry)
     };
     apply().map_err(|error| match error {
@@ -166,12 +166,7 @@ impl Session {
 
     /// Hive decides by a table's kind before a call whether to move its files. So the kind changes in a call of its own, and the
     /// source is external whenever it is renamed.
-    fn swap(
-        &mut self,
-        request: &EntryRequest,
-        renames: &[(TableName, TableName)],
-        without: WithoutLocks<'_>,
-    ) -> Result<(), EntryError> {
+    fn swap(&mut self, request: &EntryRequest, renames: &[(TableName, TableName)]) -> Result<(), EntryError> {
         let dataset = &request.dataset;
         let read_managed =
             |session: &mut Self| session.table_of(None, dataset).map(|table| table.filter(|table| !is_external(table)));
@@ -184,7 +179,7 @@ impl Session {
                 return Err(EntryError::Refused(why.to_owned()));
             }
         }
-        self.rename_all(request, renames, without)?;
+        self.rename_all(request, renames)?;
         if request.change == EntryChange::SwapBack
             && let Some(table) = self.table_of(None, dataset)?
             && let Some(table) = managed::restored(table).map_err(EntryError::Refused)?
@@ -195,12 +190,7 @@ impl Session {
     }
 
     /// In a swap, the Iceberg table gets the old table's grants before any name is free, and its owner with the name.
-    fn rename_all(
-        &mut self,
-        request: &EntryRequest,
-        renames: &[(TableName, TableName)],
-        without: WithoutLocks<'_>,
-    ) -> Result<(), MetastoreError> {
+    fn rename_all(&mut self, request: &EntryRequest, renames: &[(TableName, TableName)]) -> Result<(), MetastoreError> {
         let mut old = None;
         if let Some((first, _)) = renames.first()
             && request.change == EntryChange::Swap
@@ -219,7 +209,7 @@ impl Session {
             };
             // A rename writes the whole entry, so it would undo a commit to the Iceberg table since the read.
             if [from, to].contains(&&request.target) {
-                self.locked(from, without, rename)??;
+                self.locked(from, WithoutLocks::Proceed, rename)??;
                 continue;
             }
             let partitions = u32::try_from(self.partition_names(from)?.len()).unwrap_or(u32::MAX);

@@ -205,7 +205,7 @@ impl MetastoreTables {
 
     /// A session with a metastore that has the configured catalog: Hive 2 would ignore its name, and later ones show it as empty.
     fn session(&self) -> Result<Session, Failure> {
-        let mut session = Session::open(self.config.service())?;
+        let mut session = Session::pooled(self.config.service())?;
         let Some(catalog) = &self.config.catalog else { return Ok(session) };
         let known = session.catalogs()?;
         if known.contains(catalog) {

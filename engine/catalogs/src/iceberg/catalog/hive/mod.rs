@@ -89,7 +89,7 @@ impl HiveCatalog {
     }
 
     fn session(&self) -> Result<Session, Failure> {
-        Session::open(self.config.service(&self.kerberos)).map_err(Failure::from)
+        Session::pooled(self.config.service(&self.kerberos)).map_err(Failure::from)
     }
 
     fn standing(session: &mut Session, name: &TableName) -> Result<Standing, Failure> {
@@ -155,8 +155,7 @@ impl HiveCatalog {
     /// Points `name` at another file, if it points at `expected`.
     fn alter(&self, name: &TableName, expected: &str, location: &str) -> Result<Replaced, Failure> {
         let alter = |session: &mut Session| self.alter_locked(session, name, expected, location);
-        let without = WithoutLocks::Proceed(self.config.service(&self.kerberos));
-        self.session()?.locked(name, without, alter)?
+        self.session()?.locked(name, WithoutLocks::Proceed, alter)?
     }
 
     fn alter_locked(
@@ -272,7 +271,7 @@ impl Catalog for HiveCatalog {
 
     /// A metastore that denies a name raises the same exception as one whose database is down.
     fn probe_read(&self, _: &TableName) -> Result<(), Failure> {
-        self.session()?.databases().map(drop).map_err(Failure::from)
+        Session::open(self.config.service(&self.kerberos))?.databases().map(drop).map_err(Failure::from)
     }
 
     fn tables(&self) -> Result<Vec<Listed>, Failure> {
