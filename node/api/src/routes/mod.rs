@@ -178,6 +178,11 @@ fn of_migrations() -> Vec<Route> {
             "Run a round of published tables now; each is done when its syncsAnswered reaches its present syncsRequested",
             actions::sync,
         ),
+        Route::post(
+            "/v1/unchanged",
+            "Those of these tables that certainly need neither a sync nor a quick verification; records nothing",
+            actions::unchanged,
+        ),
         Route::get(
             "/v1/migrations/{id}/rounds",
             "The rounds of a published table with their evidence, the newest first",

@@ -3,3 +3,4 @@
 pub mod discovery;
 pub(super) mod gather;
 pub(super) mod poller;
+pub mod unchanged;

@@ -14,7 +14,7 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use serde_json::{Value, json};
 use skein_ledger::Phase;
-use skein_model::ids::TableName;
+use skein_model::ids::{MigrationId, TableName};
 use skein_model::problem::Code;
 use skein_policy::{Policy, UnusedMask};
 use skein_protocol::api::{Action, MigrationRow};
@@ -196,12 +196,19 @@ impl CopyJob<'_> {
         let policy = excluding(&answered, sharing.foreign.keys())?;
         let recorded = RecordedSettings::read(&node.client, ledger)?;
         let alike = recorded.tables.values().filter(|table| table.settings == *self.settings);
+        let alike_ids: BTreeSet<MigrationId> = alike.clone().map(|table| table.row.id).collect();
         let alike: BTreeSet<&TableName> = alike.map(|table| &table.row.dataset).collect();
         let applied = excluding(&answered, sharing.foreign.keys().filter(|table| !alike.contains(table)))?;
         let published = with_selected_source(&node.client, &policy, published)?;
+        let mut unchanged = BTreeSet::new();
+        if !self.arguments.anew && !self.arguments.verify {
+            // The node judges by the policy of the last command, which holds only for the tables with this one's settings.
+            let asked: Vec<_> = published.iter().map(|row| row.id).filter(|id| alike_ids.contains(id)).collect();
+            unchanged = recheck::unchanged(&node.client, &asked)?;
+        }
 
         let job = CopyJob { connections: &connections, policy: &policy, applied: &applied, ..self };
-        let (rechecks, unused_masks) = job.update(&node.client, ledger, published)?;
+        let (rechecks, unused_masks) = job.update(&node.client, ledger, published, &unchanged)?;
         let rows = selected(&node.client, &policy)?;
         if sharing.has_other_sources() {
             warn_of_dropped(&unpublished, &rows);
@@ -226,27 +233,34 @@ fn warn_of_dropped(unpublished: &[MigrationRow], own: &[MigrationRow]) {
 }
 
 impl CopyJob<'_> {
-    /// Copies the selected tables that the `ledger` has not `published`, and syncs and verifies the others.
+    /// Copies the selected tables that the `ledger` has not `published`, and syncs and verifies the others unless they are
+    /// `unchanged`.
     fn update(
         self,
         client: &Client,
         ledger: &LedgerFolder,
-        published: Vec<MigrationRow>,
+        mut published: Vec<MigrationRow>,
+        unchanged: &BTreeSet<MigrationId>,
     ) -> Result<(Rechecks, Vec<UnusedMask>)> {
         let Self { arguments, connections, policy, settings, .. } = self;
+        published.retain(|row| !unchanged.contains(&row.id));
         if arguments.anew && !published.is_empty() {
             anew::check_plans(client, ledger, &published, connections, policy, settings)?;
             let (same, moved): (Vec<_>, Vec<_>) =
                 published.into_iter().partition(|row| earlier::keeps_target(policy, row));
             anew::roll_back(client, &same, "copying anew")?;
             anew::roll_back(client, &moved, "rolling back, because the policy now names another target")?;
-        } else {
+        } else if !published.is_empty() {
             anew::roll_back(client, &anew::erased(client, published)?, "gone from the target, and copied again")?;
-            let kept: Vec<_> = selected(client, policy)?.into_iter().filter(is_published).collect();
+            let mut kept = selected(client, policy)?;
+            kept.retain(|row| is_published(row) && !unchanged.contains(&row.id));
             earlier::check_reading(client, &kept, connections, policy)?;
         }
         let Copied { earlier, unused_masks } = copy(client, ledger, self)?;
-        let mut rechecks = recheck::run(client, earlier, arguments.verify)?;
+        let mut rechecks = recheck::run(client, earlier, unchanged, arguments.verify)?;
+        if rechecks.keys().all(|id| unchanged.contains(id)) {
+            return Ok((rechecks, unused_masks));
+        }
         let gone = anew::gone(client, selected(client, policy)?)?;
         if !gone.is_empty() {
             anew::roll_back(client, &gone, "gone from the catalog, and copied again")?;
@@ -312,7 +326,7 @@ impl CopyJob<'_> {
         let published = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
         // The ledger's own command finishes this work if it is interrupted.
         let job = CopyJob { source: &overlap.source, policy: &policy, applied: &policy, ..self };
-        let (rechecks, _) = job.update(&node.client, &overlap.ledger, published)?;
+        let (rechecks, _) = job.update(&node.client, &overlap.ledger, published, &BTreeSet::new())?;
         let tables = result::gather(&node.client, &overlap.ledger.path, &selected(&node.client, &policy)?, rechecks)?;
         node.stop().map(|()| tables)
     }

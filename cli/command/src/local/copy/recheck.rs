@@ -1,6 +1,6 @@
 //! The part of `copy` for tables that an earlier command published: syncs, verifies and repairs them, and records what was checked.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use itertools::Itertools;
@@ -9,12 +9,16 @@ use skein_ledger::Phase;
 use skein_ledger::tasks::Comparison;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::note::{Note, Notes};
-use skein_protocol::api::{MigrationRow, RoundRow, VerifyRequest};
+use skein_protocol::api::{MigrationRow, RoundRow, SyncRequest, VerifyRequest};
 
 use crate::client::Client;
 use crate::commands::migrations::rounds;
 use crate::commands::migrations::tasks::run_tasks;
 use crate::output;
+use crate::progress::Progress;
+
+/// The node limits the time of each search, and gives no answer for the remaining tables.
+const TABLES_PER_SEARCH: usize = 200;
 
 /// How much of a table this command has found to be equal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -47,16 +51,35 @@ pub(super) struct Recheck {
 
 pub(super) type Rechecks = BTreeMap<MigrationId, Recheck>;
 
-/// Brings `tables` in step with their sources, and verifies them: by every row if `reads_rows`.
-pub(super) fn run(client: &Client, tables: Vec<MigrationRow>, reads_rows: bool) -> Result<Rechecks> {
-    let unchecked = |row: &MigrationRow| Recheck {
+/// Those of these tables in which the node finds no change on either side. Asking records nothing.
+pub(super) fn unchanged(client: &Client, tables: &[MigrationId]) -> Result<BTreeSet<MigrationId>> {
+    let mut unchanged = BTreeSet::new();
+    let mut progress = Progress::new();
+    for (number, part) in tables.chunks(TABLES_PER_SEARCH).enumerate() {
+        progress.show_share((number * TABLES_PER_SEARCH) as u64, tables.len() as u64, "looking for changes");
+        let found: Vec<MigrationId> = client.post("/v1/unchanged", &SyncRequest { migrations: part.to_vec() })?;
+        unchanged.extend(found);
+    }
+    progress.end("");
+    Ok(unchanged)
+}
+
+/// Syncs and verifies those of the `tables` that are not known to be `unchanged`: by every row if `reads_rows`.
+pub(super) fn run(
+    client: &Client,
+    mut tables: Vec<MigrationRow>,
+    unchanged: &BTreeSet<MigrationId>,
+    reads_rows: bool,
+) -> Result<Rechecks> {
+    let begin = |row: &MigrationRow| Recheck {
         target: row.target.clone(),
-        checked: Checked::Failed,
+        checked: if unchanged.contains(&row.id) { Checked::Metadata } else { Checked::Failed },
         events: Vec::new(),
         removals: Vec::new(),
         notes: Default::default(),
     };
-    let mut rechecks: Rechecks = tables.iter().map(|row| (row.id, unchecked(row))).collect();
+    let mut rechecks: Rechecks = tables.iter().map(|row| (row.id, begin(row))).collect();
+    tables.retain(|row| !unchanged.contains(&row.id));
     let rounds_before = rounds::round_counts(&tables);
     let (mut open, answer) = rounds::request(client, tables, true)?;
     for row in &open {

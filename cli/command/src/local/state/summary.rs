@@ -109,13 +109,14 @@ impl LedgerFolder {
         // A metastore names its tables itself.
         if connection["kind"] == "hive-files" || connection["tablesAt"].is_string() {
             let rows = tables.values().map(|table| &table.row);
+            let mut found = BTreeMap::new();
             for row in rows.filter(|row| copied.contains(&row.id) || !before.contains_key(&row.dataset)) {
                 // A node would take `${…}` for a reference to a secret.
-                for source in published_sources(client, row)?.into_iter().filter(|one| !one.location.contains("${")) {
-                    paths.retain(|_, path| *path != source.location);
-                    paths.insert(source.dataset, source.location);
-                }
+                let sources = published_sources(client, row)?.into_iter().filter(|one| !one.location.contains("${"));
+                found.extend(sources.map(|source| (source.location, source.dataset)));
             }
+            paths.retain(|_, path| !found.contains_key(path));
+            paths.extend(found.into_iter().map(|(path, table)| (table, path)));
         }
         // The next source's policy would drop a table that has stopped before it was published, and hide its problem.
         let names: BTreeSet<&TableName> = tables.values().map(|table| &table.row.dataset).collect();

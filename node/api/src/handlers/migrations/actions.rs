@@ -1,8 +1,10 @@
 //! What people ask of migrations: actions, and decisions about plans.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use axum::Json;
+use futures::stream::{self, StreamExt};
 use skein_decisions::commit::guest::empty_until;
 use skein_ledger::access::{Permission, forbidden};
 use skein_ledger::policies::PolicyRecord;
@@ -11,6 +13,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::Problem;
 use skein_node_runtime::fleet::view::source;
+use skein_node_runtime::round::unchanged::is_unchanged;
 use skein_policy::{Approval, Approver};
 use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest};
 
@@ -26,6 +29,8 @@ use crate::request::visibility::{sort_out, visible_policy};
 pub const MAX_ITEMS: usize = 10_000;
 /// Most versions in one decision. Each is an entry of the ledger.
 const MAX_VERSIONS: usize = 1_000;
+/// Well within a client's timeout.
+const SEARCH_TIME: Duration = Duration::from_secs(20);
 
 pub(crate) async fn act(
     Call(api, caller): Call,
@@ -65,6 +70,29 @@ pub(crate) async fn sync(
 /// When the request names no migration or too many, or the ledger fails.
 pub async fn sync_on(api: &Api, caller: &Caller, request: SyncRequest) -> Result<ActionAnswer, ApiError> {
     operate(api, caller, request.migrations, "the sync", |migrations| Entry::SyncRequested { migrations }).await
+}
+
+/// Those of the migrations that need neither a sync nor a quick verification. One that is not judged in time is not among them.
+pub(crate) async fn unchanged(
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<SyncRequest>,
+) -> JsonResult<Vec<MigrationId>> {
+    let (migrations, _) = operable(&api, &caller, request.migrations, Vec::new(), "the search for changes").await?;
+    let core = &*api.core;
+    let judge = |id: MigrationId| async move {
+        let source =
+            core.ledger.read(|state| Some(state.record_of(state.migration(id)?)?.policy.source_connection.clone()))?;
+        match core.budget.run_for_caller(&source, is_unchanged(core, id)).await {
+            Ok(is_unchanged) => is_unchanged.then_some(id),
+            Err(error) => {
+                tracing::info!(migration = %id, problem = %error.into_problem(), "a table may have changed");
+                None
+            }
+        }
+    };
+    let judged = stream::iter(migrations).map(judge).buffer_unordered(core.budget.size());
+    let judged: Vec<_> = judged.take_until(tokio::time::sleep(SEARCH_TIME)).collect().await;
+    Ok(Json(judged.into_iter().flatten().collect()))
 }
 
 /// Records `entry` for those of the migrations that the caller may operate.
