@@ -315,6 +315,10 @@ impl SourceReader for PacedPlane {
         self.call(about, |parts| parts.inspect(request)).await
     }
 
+    async fn plain_views(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<TableName>, Failure> {
+        Ok(Vec::new())
+    }
+
     async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure> {
         self.0.dataset(&plan.source.dataset).map(Dataset::files)
     }

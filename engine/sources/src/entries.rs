@@ -21,14 +21,25 @@ impl Source {
         }
     }
 
+    /// Those of these tables that are views without rows of their own.
+    pub fn plain_views(&self, mut tables: Vec<TableName>) -> Result<Vec<TableName>, Failure> {
+        let Self::Hive(source) = self else { return Ok(Vec::new()) };
+        match &source.origin {
+            Origin::Files { config, cached } => {
+                let description = description_file(&source.places, config, cached)?.unwrap_or_default();
+                tables.retain(|name| description.tables.get(name).is_some_and(|entry| entry.is_plain_view()));
+                Ok(tables)
+            }
+            Origin::Metastore(metastore) => metastore.plain_views(tables),
+        }
+    }
+
     /// At least the views of these databases. Those of an Iceberg catalog are not read.
     pub fn views(&self, databases: &DatabaseScope) -> Result<SourceViews, Failure> {
         let Self::Hive(source) = self else { return Ok(SourceViews::new()) };
         let description = match &source.origin {
             Origin::Files { config, cached } => description_file(&source.places, config, cached)?.unwrap_or_default(),
-            Origin::Metastore(metastore) => {
-                Arc::new(metastore.without_partitions(&metastore.possible_views(databases)?)?)
-            }
+            Origin::Metastore(metastore) => Arc::new(metastore.possible_views(databases)?),
         };
         let all = description.tables.iter().filter(|(_, table)| views::reads_tables(table));
         Ok(all.map(|(name, view)| (name.clone(), views::definition(name, view))).collect())

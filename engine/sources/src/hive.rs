@@ -22,7 +22,7 @@ use skein_model::round::{PartitionScope, original_name};
 use skein_model::source::{DescribedBy, InspectionPurpose, ReadOptions};
 use skein_model::time::zone::Zone;
 
-use super::description::metastore::{self, AskedPartitions, GlueTables, MetastoreTables};
+use super::description::metastore::{self, AskedPartitions, GlueTables, MetastoreTables, TableEntry};
 use super::description::{self, DescribedColumn, Description, TableDescription, declared_format, table_reading};
 use super::listing::beside::BesideTables;
 use super::listing::{Subfolders, described_partitions};
@@ -138,15 +138,26 @@ impl HiveSource {
         with_attachments: bool,
         scope: &PartitionScope,
     ) -> Result<(Option<Arc<Description>>, DescribedBy), Failure> {
-        self.told_within(dataset, with_attachments, AskedPartitions { scope, window: None })
+        let entry = self.entry(dataset, AskedPartitions { scope, window: None })?;
+        self.described(dataset, entry, with_attachments)
     }
 
-    /// The same for a source that may have a window.
-    pub(super) fn told_within(
+    /// Asks the metastore for a table; none for a connection to folders.
+    pub(super) fn entry(&self, dataset: &TableName, asked: AskedPartitions<'_>) -> Result<Option<TableEntry>, Failure> {
+        let Origin::Metastore(metastore) = &self.origin else { return Ok(None) };
+        let entry = metastore.entry(dataset, asked)?.ok_or_else(|| {
+            let next = "Check its name. If it was dropped, apply the policy again; `skein unfollow` keeps a table that is published already";
+            Failure::permanent(no_such_table(Code::NotFound, "the metastore does not have it", next).of(dataset))
+        })?;
+        Ok(Some(entry))
+    }
+
+    /// The description of a table, from the result of [`Self::entry`] or from the description file.
+    pub(super) fn described(
         &self,
         dataset: &TableName,
+        entry: Option<TableEntry>,
         with_attachments: bool,
-        asked: AskedPartitions<'_>,
     ) -> Result<(Option<Arc<Description>>, DescribedBy), Failure> {
         match &self.origin {
             Origin::Files { config, cached } => {
@@ -156,13 +167,12 @@ impl HiveSource {
                 Ok((description, if has { DescribedBy::Description } else { DescribedBy::Footers }))
             }
             Origin::Metastore(metastore) => {
-                let said = metastore.describe(dataset, with_attachments, asked)?.ok_or_else(|| {
-                    let next = "Check its name. If it was dropped, apply the policy again; `skein unfollow` keeps a table that is published already";
-                    let why = "the metastore does not have it";
-                    Failure::permanent(no_such_table(Code::NotFound, why, next).of(dataset))
-                })?;
-                let tables = [(dataset.clone(), said.table)].into();
-                Ok((Some(Arc::new(Description { tables })), DescribedBy::Metastore { said: said.hash }))
+                let (mut table, said) = entry.expect("a metastore has an entry or fails").describe();
+                if with_attachments {
+                    metastore.add_attachments(dataset, &mut table)?;
+                }
+                let tables = [(dataset.clone(), table)].into();
+                Ok((Some(Arc::new(Description { tables })), DescribedBy::Metastore { said }))
             }
         }
     }

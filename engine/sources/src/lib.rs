@@ -17,6 +17,7 @@ mod inspection;
 mod listing;
 mod location;
 mod lookup;
+mod observation;
 mod opaque;
 mod poll;
 mod probe;

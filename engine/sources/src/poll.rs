@@ -10,13 +10,14 @@ use skein_model::round::{ListRequest, PartitionScope, SourceListing};
 use skein_model::source::{AcidSnapshot, DescribedBy};
 
 use super::delta::DeltaTable;
-use super::description::metastore::AskedPartitions;
+use super::description::metastore::{AskedPartitions, TableEntry};
 use super::description::{Description, TableDescription, own_format};
 use super::findings::Findings;
 use super::hive::HiveSource;
 use super::inspection::avro_table;
 use super::listing::{self, Coverage, Partitions, described_partitions};
 use super::location::{self, Roots, missing_folder};
+use super::observation::Observation;
 use super::opaque::OpaqueTable;
 use super::{columns, seen_files};
 
@@ -27,8 +28,20 @@ impl HiveSource {
     /// When any part of the table cannot be listed.
     pub fn list_partitions(&self, request: &ListRequest) -> Result<SourceListing, Failure> {
         let asked = AskedPartitions { scope: &request.scope, window: request.reading.window.as_deref() };
-        let (description, described_by) = self.told_within(&request.dataset, false, asked)?;
-        self.list_within(request, self.roots(), description.as_deref(), described_by)
+        let entry = self.entry(&request.dataset, asked)?;
+        let is_passed_on = request.is_inspected_next && entry.as_ref().is_none_or(TableEntry::is_small);
+        let observed_entry = if is_passed_on { entry.clone() } else { None };
+        let (description, described_by) = self.described(&request.dataset, entry, false)?;
+        let roots = self.roots();
+        let mut listing = self.list_within(request, roots.clone(), description.as_deref(), described_by)?;
+        if is_passed_on {
+            // The files of a table with a log or with transactions must be listed after its commits are read.
+            let objects = if listing.is_atomic { None } else { roots.places().atomic_listing() };
+            let window = request.reading.window.clone();
+            let observation = Observation { dataset: request.dataset.clone(), window, entry: observed_entry, objects };
+            listing.observation = Some(observation.encode());
+        }
+        Ok(listing)
     }
 
     /// The same with a description that this call has read, and roots that may have listed the table's folder in it.

@@ -29,11 +29,11 @@ impl HiveSource {
         let dataset = &source.dataset;
         let window = source.reading.window.as_deref();
         let asked = AskedPartitions { scope: &PartitionScope::All, window };
-        let (description, described_by) =
-            self.told_within(dataset, false, asked).map_err(|failure| match failure.code() {
-                Code::NotFound => changed(dataset, "the metastore has no such table"),
-                _ => failure,
-            })?;
+        let entry = self.entry(dataset, asked).map_err(|failure| match failure.code() {
+            Code::NotFound => changed(dataset, "the metastore has no such table"),
+            _ => failure,
+        })?;
+        let (description, described_by) = self.described(dataset, entry, false)?;
         let described = description.as_ref().and_then(|description| description.tables.get(dataset));
         if let (Some(table), SourceFormat::Opaque(_)) = (described, &source.format) {
             let opaque = OpaqueTable::open(self, dataset, table);

@@ -149,6 +149,7 @@ mod tests {
             scope: PartitionScope::All,
             known_version: None,
             may_be_missing: false,
+            is_inspected_next: false,
             reading: Default::default(),
         };
         let problem = source.list_partitions(&request).unwrap_err().problem;

@@ -10,6 +10,7 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use serde::{Deserialize, Serialize};
 use skein_model::connection::{in_store, is_hdfs, is_object};
 
 use crate::files::{BelowFolder, Files, FolderFilter, FolderVisitor, ListedFolder, Opened, Stat, WantedFile};
@@ -28,8 +29,8 @@ pub struct Places {
 }
 
 /// The first objects below a folder in a store, or all of them.
-#[derive(Debug)]
-struct ListedObjects {
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ListedObjects {
     folder: String,
     objects: Vec<(String, Stat)>,
     is_complete: bool,
@@ -124,7 +125,16 @@ impl Places {
         self.known(location).filter(|listed| listed.is_complete)
     }
 
-    fn keep(&self, listed: ListedObjects) {
+    /// The last listing, if it showed a whole folder in one answer, and so at one moment. A listing of several pages, or a walk
+    /// on HDFS, can mix two states of a table.
+    pub fn atomic_listing(&self) -> Option<ListedObjects> {
+        let last = lock(self.listed.as_ref()?).clone()?;
+        let is_atomic = last.is_complete && last.objects.len() < ONE_PAGE && !is_hdfs(&last.folder);
+        is_atomic.then(|| Arc::unwrap_or_clone(last))
+    }
+
+    /// Makes one inspection use this listing, until it lists another folder.
+    pub fn keep(&self, listed: ListedObjects) {
         if let Some(last) = &self.listed {
             *lock(last) = Some(Arc::new(listed));
         }

@@ -104,18 +104,20 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
     Ok(targets)
 }
 
-/// A warning for the views of which the policy's author may expect a migration: those that it names without a wildcard, and those
-/// that are known to store rows. Only the definitions of Trino and Presto tell that.
+/// A warning for the views of which the policy's author may expect a migration: those that it names without a wildcard, and the
+/// materialized views of Trino and Presto.
 pub(crate) async fn named_views(core: &Core, policy: &Policy) -> Result<Option<String>, Problem> {
     let exact: Vec<_> = policy.spec.source.include.iter().filter(|pattern| pattern.is_exact()).collect();
     let mut names = Vec::new();
+    let mut named = Vec::new();
     for (name, view) in selection::views(core, policy).await? {
         if view.trino.is_some_and(|stored| stored.is_materialized) {
             names.push(format!("{name} (materialized)"));
         } else if exact.iter().any(|pattern| pattern.matches(&name)) {
-            names.push(name.to_string());
+            named.push(name);
         }
     }
+    names.extend(selection::plain_views(core, policy, named).await?.iter().map(ToString::to_string));
     if names.is_empty() {
         return Ok(None);
     }

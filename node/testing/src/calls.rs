@@ -55,6 +55,7 @@ signatures! { $
     inspect(request: InspectRequest) -> Inspection;
     inspect_alone(connection: ConnectionName, dataset: TableName) -> Inspection;
     documentation(connection: ConnectionName, tables: Vec<TableName>) -> Vec<Documentation>;
+    plain_views(connection: ConnectionName, tables: Vec<TableName>) -> Vec<TableName>;
     entries(connection: ConnectionName, tables: Vec<TableName>) -> Vec<EntryFacts>;
     views(request: SelectRequest) -> SourceViews;
     list_source(plan: Arc<Plan>) -> SourceFiles;

@@ -35,7 +35,7 @@ pub(crate) use locks::WithoutLocks;
 pub use objects::{Column, Partition, Storage, Table};
 use pool::{Endpoint, OpenLink};
 use request::{naming, table_request};
-use tree::{Value, text, texts};
+use tree::{Field, Value, text, texts};
 pub(crate) use write::NewTable;
 
 /// Partitions that are asked for at once: an answer of some megabytes at most, and few enough for the metastore's own limits.
@@ -61,6 +61,7 @@ pub struct Session {
 }
 
 const NO_LIMIT: i16 = -1;
+const VIRTUAL_VIEW: &str = "VIRTUAL_VIEW";
 
 impl Drop for Session {
     fn drop(&mut self) {
@@ -117,21 +118,38 @@ impl Session {
     /// Names of a database's views. Metastores before Hive 2.3 name its tables too.
     pub fn possible_views(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
         let mut names = Vec::new();
-        for kind in ["VIRTUAL_VIEW", "MATERIALIZED_VIEW"] {
-            let arguments = [(1, text(database)), (2, text("*")), (3, text(kind))];
-            match self.call("get_tables_by_type", &arguments, None, TType::List, wire::texts) {
-                Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => return self.tables(database),
-                answer => names.extend(answer?),
-            }
+        for kind in [VIRTUAL_VIEW, "MATERIALIZED_VIEW"] {
+            let Some(found) = self.tables_of_type(database, kind)? else { return self.tables(database) };
+            names.extend(found);
         }
         // Presto's materialized views have the type of a table. Derby and Oracle cannot compare a parameter with `=`.
         let filter = r#"hive_filter_field_params__presto_materialized_view LIKE "true""#;
         let arguments = [(1, text(database)), (2, text(filter)), (3, Value::Short(NO_LIMIT))];
-        match self.call("get_table_names_by_filter", &arguments, None, TType::List, wire::texts) {
-            Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => return self.tables(database),
-            answer => names.extend(answer?),
-        }
+        let Some(found) = self.names_if_supported("get_table_names_by_filter", &arguments)? else {
+            return self.tables(database);
+        };
+        names.extend(found);
         Ok(names)
+    }
+
+    /// Names of the entries that are certainly views without rows. Metastores before Hive 2.3 name none.
+    pub fn virtual_views(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
+        Ok(self.tables_of_type(database, VIRTUAL_VIEW)?.unwrap_or_default())
+    }
+
+    fn tables_of_type(&mut self, database: &str, kind: &str) -> Result<Option<Vec<String>>, MetastoreError> {
+        self.names_if_supported("get_tables_by_type", &[(1, text(database)), (2, text("*")), (3, text(kind))])
+    }
+
+    fn names_if_supported(
+        &mut self,
+        call: &'static str,
+        arguments: &[Field],
+    ) -> Result<Option<Vec<String>>, MetastoreError> {
+        match self.call(call, arguments, None, TType::List, wire::texts) {
+            Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => Ok(None),
+            answer => answer.map(Some),
+        }
     }
 
     /// One table or view; none if there is none.

@@ -5,12 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use thrift::protocol::{TInputProtocol, TType};
 
 use super::wire::{invalid, list, optional_field, read_fields, text_map, texts};
 
 /// A column.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Column {
     /// Its name.
     pub name: String,
@@ -21,7 +22,7 @@ pub struct Column {
 }
 
 /// Where and how the rows of a table or partition are stored.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Storage {
     /// Columns in the files.
     pub columns: Vec<Column>,
@@ -40,7 +41,7 @@ pub struct Storage {
 }
 
 /// A table or view.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Table {
     /// To whom it belongs.
     pub owner: Option<String>,

@@ -42,7 +42,7 @@ pub(crate) struct Description {
 }
 
 /// A column's name and the text of its type.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub(crate) struct DescribedColumn {
     /// Name as written.
     pub(super) name: String,

@@ -1,5 +1,6 @@
 //! The SerDe, input format and properties of a partition, where they differ from its table's.
 
+use serde::{Deserialize, Serialize};
 use skein_engine_formats::kind::{Format, RecordSerde};
 use skein_model::connection::HiveVersion;
 use skein_model::source::{SourceFormat, TextFormat};
@@ -8,7 +9,7 @@ use super::properties::{self, Properties};
 use super::{DescribedColumn, TableDescription, known};
 
 /// Classes and properties of a partition that are not its table's.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct OwnFormat {
     /// The SerDe's class.
     pub(crate) serde: Option<String>,

@@ -1,4 +1,4 @@
-//! Reads the definitions of views. No policy selects a view for migration: `skein consumers views` creates it over the new tables.
+//! Reads the definitions of views. A view gets no migration: `skein consumers views` creates it over the new tables.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -55,10 +55,26 @@ pub(crate) fn reads_tables(entry: &TableDescription) -> bool {
     entry.kind.to_ascii_uppercase().contains("VIEW") || EncodedView::encoded(entry).is_some()
 }
 
-/// Refuses an index, or a view that has replaced a selected table.
+impl TableDescription {
+    /// Whether it is a view without rows of its own. Presto stores the rows of a materialized view in another table.
+    pub(crate) fn is_plain_view(&self) -> bool {
+        reads_tables(self) && !self.kind.eq_ignore_ascii_case("MATERIALIZED_VIEW")
+    }
+}
+
+/// Refuses an index, a materialized view of Hive, or a view that has replaced a selected table.
 pub(crate) fn refuse(entry: &TableDescription, findings: &mut Findings) {
-    let what = if reads_tables(entry) { "It is a view" } else { "It is an index of another table" };
-    findings.problem(Code::NotATable, what, "it has no rows of its own", "Leave it out with source.exclude");
+    let (what, why) = if entry.is_plain_view() {
+        ("It is a view", "it has no rows of its own")
+    } else if reads_tables(entry) {
+        (
+            "It is a materialized view",
+            "Hive computes its rows from other tables, so it must be created again over the new ones",
+        )
+    } else {
+        ("It is an index of another table", "it has no rows of its own")
+    };
+    findings.problem(Code::NotATable, what, why, "Leave it out with source.exclude");
 }
 
 pub(crate) fn definition(dataset: &TableName, view: &TableDescription) -> ViewDefinition {
@@ -220,7 +236,12 @@ mod tests {
     #[test]
     fn a_refusal_tells_a_view_from_an_index() {
         let index = TableDescription { kind: "INDEX_TABLE".to_owned(), ..Default::default() };
-        for (entry, what) in [(view("SELECT ((("), "It is a view"), (index, "It is an index of another table")] {
+        let stored = TableDescription { kind: "MATERIALIZED_VIEW".to_owned(), ..view("SELECT 1") };
+        for (entry, what) in [
+            (view("SELECT ((("), "It is a view"),
+            (stored, "It is a materialized view"),
+            (index, "It is an index of another table"),
+        ] {
             let dataset = TableName::new("music", "loud");
             let mut findings = Findings::new(&dataset);
             refuse(&entry, &mut findings);

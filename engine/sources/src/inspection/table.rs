@@ -18,6 +18,7 @@ use crate::description::{self, Description};
 use crate::findings::{self, Findings};
 use crate::hive::HiveSource;
 use crate::listing::Coverage;
+use crate::observation::Observation;
 use crate::seen::Seen;
 
 impl HiveSource {
@@ -37,7 +38,16 @@ impl HiveSource {
         (scope, reading): (&PartitionScope, &ReadOptions),
     ) -> Result<Inspection, Failure> {
         let window = reading.window.as_deref();
-        let (mut description, described_by) = self.told_within(dataset, true, AskedPartitions { scope, window })?;
+        let observed = Observation::of(dataset, scope, reading).unwrap_or_default();
+        let entry = match observed.entry {
+            Some(entry) => Some(entry),
+            None => self.entry(dataset, AskedPartitions { scope, window })?,
+        };
+        let roots = self.roots();
+        if let Some(objects) = observed.objects {
+            roots.places().keep(objects);
+        }
+        let (mut description, described_by) = self.described(dataset, entry, !reading.rules.is_published)?;
         if let Some(encoding) = &reading.encoding
             && let Some(mut table) = description.as_ref().and_then(|all| all.tables.get(dataset)).cloned()
         {
@@ -50,7 +60,7 @@ impl HiveSource {
             dataset,
             description: description.as_deref(),
             described_by,
-            roots: self.roots(),
+            roots,
             coverage: Coverage { scope, window, ..Coverage::ALL },
             reading,
         };

@@ -22,7 +22,7 @@ pub type FolderFilter<'a> = &'a dyn Fn(&str) -> bool;
 pub type FolderVisitor<'a> = &'a mut dyn FnMut(BelowFolder) -> ControlFlow<()>;
 
 /// Length, time and version of an object.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Stat {
     /// Length in bytes.
     pub bytes: u64,

@@ -47,6 +47,7 @@ impl Core {
         let mut reading = request.reading.clone();
         reading.known = None;
         reading.scan = None;
+        reading.observation = None;
         reading.sampled_files = None;
         reading.rules = Default::default();
         let mut inspection = self.act(|plane| plane.inspect(request)).await?;

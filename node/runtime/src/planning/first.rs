@@ -21,6 +21,7 @@ use skein_policy::{Policy, Strategy};
 use super::inputs::{Known, Reach, Subject, tried};
 use crate::core::Core;
 use crate::published::FollowError;
+use crate::published::listing::{list_all, list_to_inspect};
 
 /// The outcome of planning a first copy.
 pub enum FirstPlan {
@@ -110,7 +111,8 @@ async fn plan_knowing(
         Some(Readiness::Without(busy)) => busy,
         None => BTreeSet::new(),
     };
-    let inspection = subject
+    let observed = Subject { observation: listing.observation.clone(), ..subject.clone() };
+    let inspection = observed
         .inspect_sources(core, &policy, Reach::Scope(sources.scope(first::scope(&busy))), Known::Opaque(opaque))
         .await?;
     let found = inspection.opaque_tables();
@@ -123,8 +125,7 @@ async fn plan_knowing(
         let still = |listing: &SourceListing| {
             listing.partitions().into_iter().filter(|(partition, _)| !busy.contains(partition)).collect::<Vec<_>>()
         };
-        still(&crate::published::listing::list_all(core, &team, &sources, PartitionScope::All, None).await?)
-            != still(&listing)
+        still(&list_all(core, &team, &sources, PartitionScope::All, None).await?) != still(&listing)
     };
     let of = policy.clone();
     let plan = move || first::plan(&of, (id, generation, &target), (&listing, busy), inspection);
@@ -214,8 +215,7 @@ async fn list(
     opaque: &[PlanSource],
 ) -> Result<(SourceTables, SourceListing), FollowError> {
     let sources = subject.source_tables(core, policy, opaque).await?;
-    let listing =
-        crate::published::listing::list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await?;
+    let listing = list_to_inspect(core, &policy.metadata.owner, &sources, PartitionScope::All).await?;
     Ok((sources, listing))
 }
 

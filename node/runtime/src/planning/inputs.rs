@@ -88,20 +88,29 @@ pub struct Subject {
     pub target: TableName,
     /// Present if batches may infer the types of a large text table: the results of those that have run for this plan.
     pub inferred: Option<Vec<Hash256>>,
+    /// The observation of the listing that the job has just made.
+    pub observation: Option<Arc<str>>,
 }
 
 impl Subject {
     /// The tables of a migration that is in the ledger.
     pub fn of(migration: &Migration) -> Self {
         let Migration { id, dataset, merged, target, .. } = migration;
-        Self { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone(), inferred: None }
+        Self {
+            id: *id,
+            dataset: dataset.clone(),
+            merged: merged.clone(),
+            target: target.clone(),
+            inferred: None,
+            observation: None,
+        }
     }
 
     /// The migrations that `policy` would create, with ids that belong to none of its versions.
     pub fn all_of(policy: &AppliedPolicy) -> impl Iterator<Item = Self> {
         policy.migrations(|_| true).into_iter().map(|(dataset, target, merged)| {
             let id = MigrationId::derive(&policy.name, Generation::default(), dataset);
-            Self { id, dataset: dataset.clone(), merged, target: target.clone(), inferred: None }
+            Self { id, dataset: dataset.clone(), merged, target: target.clone(), inferred: None, observation: None }
         })
     }
 
@@ -219,10 +228,12 @@ impl Subject {
             let mut reading = policy.spec.reading_of(&name);
             reading.rules.is_merged = !self.merged.is_empty();
             reading.rules.disputed = disputed;
+            reading.observation.clone_from(&self.observation);
             if let Some(table) = known {
                 reading.spark = table.reading.spark;
             }
             if let Known::Published(rules, _) = start {
+                reading.rules.is_published = known.is_some();
                 // A table that joins a merge is read like the others.
                 let published = known.unwrap_or(&rules.sources()[0]);
                 policy.spec.source.keep_reading(&name, &published.reading, &mut reading);

@@ -23,7 +23,30 @@ pub async fn list_all(
     scope: PartitionScope,
     known_version: Option<&String>,
 ) -> Result<SourceListing, Failure> {
-    let listings = stream::iter(sources.requests(scope, known_version)).map(|request| async move {
+    list_each(core, team, sources, sources.requests(scope, known_version)).await
+}
+
+/// The same for a job that may inspect the source next. It passes the listing's observation to that inspection.
+pub async fn list_to_inspect(
+    core: &Core,
+    team: &str,
+    sources: &SourceTables,
+    scope: PartitionScope,
+) -> Result<SourceListing, Failure> {
+    let mut requests = sources.requests(scope, None);
+    if let [only] = &mut requests[..] {
+        only.is_inspected_next = true;
+    }
+    list_each(core, team, sources, requests).await
+}
+
+async fn list_each(
+    core: &Core,
+    team: &str,
+    sources: &SourceTables,
+    requests: Vec<ListRequest>,
+) -> Result<SourceListing, Failure> {
+    let listings = stream::iter(requests).map(|request| async move {
         let dataset = request.dataset.clone();
         list(core, team, request).await.map_err(|mut failure| {
             sources.attribute(&dataset, &mut failure.problem);

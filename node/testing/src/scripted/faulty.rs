@@ -217,6 +217,7 @@ impl<P: DataPlane> SourceReader for Faulty<P> {
         documentation: Inspect,
         entries: Inspect,
         views: Select,
+        plain_views: Select,
         list_source: ListSource.source.dataset,
         list_partitions: ListSource.dataset,
         witness: Inspect,

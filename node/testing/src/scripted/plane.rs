@@ -271,6 +271,10 @@ impl SourceReader for ScriptedPlane {
         Ok(vec![EntryFacts { can_rename: Some(true), has_grants: Some(false) }; tables.len()])
     }
 
+    async fn plain_views(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<TableName>, Failure> {
+        Ok(Vec::new())
+    }
+
     async fn views(&self, _: SelectRequest) -> Result<SourceViews, Failure> {
         Ok(SourceViews::new())
     }

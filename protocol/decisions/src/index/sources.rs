@@ -168,6 +168,7 @@ impl SourceTables {
             scope: scope.clone(),
             known_version: known_version.cloned(),
             may_be_missing: self.may_be_missing,
+            is_inspected_next: false,
             reading: table.reading.clone(),
         };
         self.tables.iter().map(request).collect()

@@ -61,6 +61,7 @@ impl RoundPlanner {
             leftovers: listing.leftovers.clone(),
             ambiguous_labels: listing.ambiguous_labels.clone(),
             reused_fields: listing.reused_fields.clone(),
+            observation: listing.observation.clone(),
             ..*listing
         }
     }

@@ -57,6 +57,9 @@ pub trait SourceReader: Send + Sync + 'static {
     /// At least the views that a connection's metastore or description has in these databases.
     async fn views(&self, request: SelectRequest) -> Result<SourceViews, Failure>;
 
+    /// Those of these tables that are views without rows of their own. A materialized view of Hive has rows.
+    async fn plain_views(&self, connection: ConnectionName, tables: Vec<TableName>) -> Result<Vec<TableName>, Failure>;
+
     /// Lists the source's files again, in the form of the plan's fingerprint (row counts may be absent).
     async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure>;
 

@@ -88,6 +88,8 @@ pub struct ListRequest {
     pub known_version: Option<String>,
     /// Whether a table without its folder counts as empty. Once it has had files, that is a failure.
     pub may_be_missing: bool,
+    /// Whether an inspection may follow, so that the listing should have an [observation](SourceListing::observation).
+    pub is_inspected_next: bool,
     /// How its files are read.
     pub reading: ReadOptions,
 }
@@ -96,7 +98,15 @@ impl ListRequest {
     /// Asks for all partitions of a table, which may have no folder yet.
     #[must_use]
     pub fn all(connection: ConnectionName, dataset: TableName, reading: ReadOptions) -> Self {
-        Self { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true, reading }
+        Self {
+            connection,
+            dataset,
+            scope: PartitionScope::All,
+            known_version: None,
+            may_be_missing: true,
+            is_inspected_next: false,
+            reading,
+        }
     }
 }
 
@@ -150,6 +160,8 @@ pub struct SourceListing {
     pub writers: Vec<Writer>,
     /// The paths of finished data files that look like leftovers, and so are not among `files`.
     pub leftovers: BTreeSet<String>,
+    /// The answers of the metastore and the store, in the engine's own encoding. An inspection that gets them does not ask again.
+    pub observation: Option<std::sync::Arc<str>>,
 }
 
 impl SourceListing {

@@ -50,6 +50,9 @@ pub struct ReadOptions {
     /// Limits an inspection to so many files, and to the first rows of text. Its result is unfit for a copy.
     #[schemars(skip)]
     pub sampled_files: Option<usize>,
+    /// The [observation](crate::round::SourceListing::observation) that an inspection starts from. Only its request has it.
+    #[schemars(skip)]
+    pub observation: Option<std::sync::Arc<str>>,
     /// The policy's demands on an inspection. Only its request has them, and no plan.
     #[serde(default, skip_serializing_if = "RuleInputs::is_empty")]
     #[schemars(skip)]
@@ -73,6 +76,9 @@ pub struct RuleInputs {
     /// Whether the table is merged with others, whose spellings must be compared with its own.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_merged: bool,
+    /// Whether the table is published. Its first plan has its constraints and grants, so they are not read again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_published: bool,
     /// The columns, in lower case, for which those tables have other types. It then matters whether this one has any value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub disputed: Vec<String>,

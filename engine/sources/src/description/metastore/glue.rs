@@ -1,6 +1,6 @@
 //! Glue's tables as descriptions. They mean what the same entries would mean in a Hive Metastore.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use skein_engine_catalogs::glue::{Glue, NOT_FOUND};
@@ -11,8 +11,11 @@ use skein_model::data_plane::Failure;
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
 
-use super::{AskedPartitions, Own, Said, UnaskedPartitions, description, hash, name_of};
+use super::{AskedPartitions, Own, PartitionChoice, TableEntry, description, name_of};
 use crate::description::{Description, TableDescription};
+
+/// For more tables of one database, its list is cheaper: it has a hundred in each call.
+const MOST_READ_SINGLY: usize = 10;
 
 #[derive(Debug)]
 pub(crate) struct GlueTables {
@@ -35,17 +38,31 @@ impl GlueTables {
         self.glue.table(name)?.map_or(Ok(()), |table| self.glue.check_lake_formation(&table))
     }
 
-    /// A list has a hundred tables in each call, so it is cheaper than a call for each of several.
+    pub(super) fn all_without_partitions(&self, databases: &DatabaseScope) -> Result<Description, Failure> {
+        let mut found = Description::default();
+        self.glue.tables(databases, |name, table| {
+            found.tables.insert(name_of(&name.database, &name.table), description(table.into(), Vec::new()));
+        })?;
+        Ok(found)
+    }
+
     pub(super) fn without_partitions(&self, names: &[TableName]) -> Result<Description, Failure> {
-        if let [name] = names {
-            let table = self.glue.table(name)?.map(|table| (name.clone(), description(table.into(), Vec::new())));
-            return Ok(Description { tables: table.into_iter().collect() });
+        let mut by_database: BTreeMap<&String, BTreeSet<&TableName>> = BTreeMap::new();
+        for name in names {
+            by_database.entry(&name.database).or_default().insert(name);
         }
-        let (wanted, mut found) = (BTreeSet::from_iter(names), Description::default());
-        for database in names.iter().map(|name| &name.database).collect::<BTreeSet<_>>() {
-            self.glue.tables_of(database, |name, table| {
-                found.tables.extend(wanted.contains(&name).then(|| (name, description(table.into(), Vec::new()))));
-            })?;
+        let mut found = Description::default();
+        for (database, wanted) in by_database {
+            if wanted.len() > MOST_READ_SINGLY {
+                self.glue.tables_of(database, |name, table| {
+                    found.tables.extend(wanted.contains(&name).then(|| (name, description(table.into(), Vec::new()))));
+                })?;
+                continue;
+            }
+            for name in wanted {
+                let table = self.glue.table(name)?;
+                found.tables.extend(table.map(|table| (name.clone(), description(table.into(), Vec::new()))));
+            }
         }
         Ok(found)
     }
@@ -76,22 +93,22 @@ impl GlueTables {
         Ok(())
     }
 
-    pub(super) fn describe(
+    pub(super) fn entry(
         &self,
         dataset: &TableName,
         asked: AskedPartitions<'_>,
         version: HiveVersion,
-    ) -> Result<Option<Said>, Failure> {
+    ) -> Result<Option<TableEntry>, Failure> {
         let Some(table) = self.glue.table(dataset)? else { return Ok(None) };
         self.glue.check_lake_formation(&table)?;
         let table = Table::from(table);
         let mut partitions = Vec::new();
-        let mut unasked = UnaskedPartitions::of(&table, asked);
+        let mut choice = PartitionChoice::of(&table, asked);
         if !table.partition_columns.is_empty() {
             let mut own = Own::of(&table.storage, &table.properties, version);
             let listed = self.glue.partitions(dataset, |partition| {
                 let placed = own.place(partition);
-                if !unasked.takes(&placed.values) {
+                if !choice.leaves_out(&placed.values) {
                     partitions.push(placed);
                 }
             });
@@ -101,8 +118,6 @@ impl GlueTables {
                 listed => listed?,
             }
         }
-        partitions.sort_unstable();
-        let hash = hash(&table, &partitions);
-        Ok(Some(Said { table: unasked.add_to(description(table, partitions)), hash }))
+        Ok(Some(TableEntry { table, acid: None, partitions, unasked: choice.unasked }))
     }
 }

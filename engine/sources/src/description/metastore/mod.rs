@@ -1,8 +1,6 @@
-//! What a metastore says of a table, as a description.
-//!
-//! In: a connection's configuration, the metastore's objects. Out: names, [`Said`]. Holds: which differences of a partition
-//! from its table matter. Nothing is remembered between two looks. Not here: the calls (`skein_engine_catalogs::metastore`), folders (`listing`).
+//! Reads tables from a metastore as descriptions, and decides which differences of a partition from its table matter.
 
+mod entry;
 mod glue;
 mod statistics;
 mod unasked;
@@ -11,6 +9,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use skein_engine_catalogs::metastore::{Column, MetastoreError, Partition, Session, Storage, Table, in_catalog};
 use skein_engine_formats::kind::{Format, LineSerde, SelfDescribing};
@@ -32,11 +31,12 @@ use super::own_format::{self, OwnFormat};
 use super::properties::{Properties, merged};
 use super::{DescribedColumn, DescribedColumns, TableDescription, declared_format, spark_source, table_reading};
 use crate::findings::Findings;
+pub(crate) use entry::TableEntry;
 pub(crate) use glue::GlueTables;
 pub(crate) use statistics::{compare_statistics, without_statistics};
 use statistics::{is_incidental, rows};
 pub(crate) use unasked::AskedPartitions;
-use unasked::UnaskedPartitions;
+use unasked::PartitionChoice;
 
 /// Sessions that read all tables at once. Each table takes several calls, which mostly wait for the network.
 const SESSIONS: usize = 8;
@@ -50,17 +50,8 @@ pub(crate) struct MetastoreTables {
     pub(crate) glue: Option<Box<GlueTables>>,
 }
 
-/// What a metastore said of one table.
-#[derive(Debug)]
-pub(crate) struct Said {
-    /// The description.
-    pub(crate) table: TableDescription,
-    /// Hash of all of it that matters for the rows.
-    pub(crate) hash: Hash256,
-}
-
 /// A partition that the metastore has.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct PlacedPartition {
     /// Values of the partition columns, as the metastore has them; none for Hive's null.
     pub(crate) values: Vec<Option<String>>,
@@ -79,7 +70,7 @@ pub(crate) struct PlacedPartition {
 }
 
 /// How a partition's own description differs from its table's.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Differs {
     /// In nothing that matters.
     No,
@@ -129,13 +120,33 @@ impl MetastoreTables {
         Ok(found)
     }
 
-    /// The names of the views in these databases. They are those of all tables where the metastore cannot tell them apart.
-    pub(crate) fn possible_views(&self, databases: &DatabaseScope) -> Result<Vec<TableName>, Failure> {
-        if self.glue.is_some() {
-            return Ok(self.names_in(databases)?.into_iter().collect());
+    /// Describes the views in these databases, and all tables where the metastore cannot tell them apart.
+    pub(crate) fn possible_views(&self, databases: &DatabaseScope) -> Result<super::Description, Failure> {
+        if let Some(glue) = &self.glue {
+            return glue.all_without_partitions(databases);
         }
         let names = self.read_names(self.session()?, databases, Session::possible_views)?;
-        Ok(names.into_iter().collect())
+        self.without_partitions(&Vec::from_iter(names))
+    }
+
+    /// Those of these tables that are views without rows. Only the entries that the lists of names leave in doubt are read.
+    pub(crate) fn plain_views(&self, mut names: Vec<TableName>) -> Result<Vec<TableName>, Failure> {
+        let mut views = Vec::new();
+        if self.glue.is_none() {
+            let mut session = self.session()?;
+            let mut possible = BTreeSet::new();
+            let mut certain = BTreeSet::new();
+            for database in names.iter().map(|name| &name.database).collect::<BTreeSet<_>>() {
+                let asked = in_catalog(self.config.catalog.as_deref(), database);
+                possible.extend(session.possible_views(&asked)?.iter().map(|table| name_of(database, table)));
+                certain.extend(session.virtual_views(&asked)?.iter().map(|table| name_of(database, table)));
+            }
+            (views, names) = names.into_iter().partition(|name| certain.contains(name));
+            names.retain(|name| possible.contains(name));
+        }
+        let entries = self.without_partitions(&names)?.tables.into_iter();
+        views.extend(entries.filter(|(_, entry)| entry.is_plain_view()).map(|(name, _)| name));
+        Ok(views)
     }
 
     /// The entry of each table. Glue never moves files, and Lake Formation's grants are not read.
@@ -173,16 +184,12 @@ impl MetastoreTables {
         let mut session = self.session()?;
         let mut tables = Vec::new();
         for name in names {
-            let mut table = self.with_all_partitions(&mut session, name);
-            if let Err(error) = &table {
-                // It may have been dropped between two calls, and a session is of no use after an error.
+            let table = self.with_all_partitions(&mut session, name).or_else(|error| {
+                // It may have been dropped between two calls.
                 tracing::warn!(%name, %error, "asking the metastore again");
-                session = self.session()?;
-                table = self.with_all_partitions(&mut session, name);
-            }
-            if let Some(table) = table? {
-                tables.push((name.clone(), table));
-            }
+                self.with_all_partitions(&mut session, name)
+            })?;
+            tables.extend(table.map(|table| (name.clone(), table)));
         }
         Ok(tables)
     }
@@ -240,16 +247,11 @@ impl MetastoreTables {
         Ok(names)
     }
 
-    /// What it says of `dataset` now, `with_attachments` also its constraints and grants; none if it has no such table.
-    pub(crate) fn describe(
-        &self,
-        dataset: &TableName,
-        with_attachments: bool,
-        asked: AskedPartitions<'_>,
-    ) -> Result<Option<Said>, Failure> {
-        let ask = || self.read(self.session()?, dataset, with_attachments, asked).map_err(Failure::from);
-        let said = match &self.glue {
-            Some(glue) => glue.describe(dataset, asked, self.config.hive_version),
+    /// The table as the metastore has it now; none if it has no such table.
+    pub(crate) fn entry(&self, dataset: &TableName, asked: AskedPartitions<'_>) -> Result<Option<TableEntry>, Failure> {
+        let ask = || self.read(self.session()?, dataset, asked).map_err(Failure::from);
+        let entry = match &self.glue {
+            Some(glue) => glue.entry(dataset, asked, self.config.hive_version),
             // An unreadable answer stops the table for good, so it counts only if a new connection gives one too.
             None => ask().or_else(|failure| {
                 if failure.code() != Code::FrameInvalid {
@@ -259,16 +261,30 @@ impl MetastoreTables {
                 ask()
             }),
         };
-        said.map_err(|failure| Failure { problem: failure.problem.of(dataset), ..failure })
+        entry.map_err(|failure| Failure { problem: failure.problem.of(dataset), ..failure })
+    }
+
+    /// Adds a table's constraints and grants. They do not decide on rows, so a metastore that withholds them stops no migration.
+    pub(crate) fn add_attachments(&self, dataset: &TableName, table: &mut TableDescription) -> Result<(), Failure> {
+        if self.glue.is_some() {
+            return Ok(());
+        }
+        let owner = table.documentation.owner.as_deref();
+        match Session::pooled(self.config.service())?.attachments(self.config.catalog.as_deref(), dataset, owner) {
+            Ok(found) => (table.attachments, table.documentation.grants) = found,
+            Err(error) => {
+                table.attachments = vec![format!("any constraints and grants, which could not be read ({error})")]
+            }
+        }
+        Ok(())
     }
 
     fn read(
         &self,
         mut session: Session,
         dataset: &TableName,
-        with_attachments: bool,
         asked: AskedPartitions<'_>,
-    ) -> Result<Option<Said>, MetastoreError> {
+    ) -> Result<Option<TableEntry>, MetastoreError> {
         let catalog = self.config.catalog.as_deref();
         let Some(table) = session.table_of(catalog, dataset)? else { return Ok(None) };
         // Before the partitions are asked for, so that each committed write finds its partition among them.
@@ -277,7 +293,7 @@ impl MetastoreTables {
             None => None,
         };
         let mut partitions = Vec::new();
-        let mut unasked = UnaskedPartitions::of(&table, asked);
+        let mut choice = PartitionChoice::of(&table, asked);
         let classes = [&table.storage.input_format, &table.storage.serde].map(Option::as_deref);
         // Such a table is refused or read as a whole, however many partitions it has.
         let kept = ManagedFormat::of(&merged(&table.properties, &table.storage.serde_properties), classes).is_some()
@@ -288,29 +304,19 @@ impl MetastoreTables {
             let mut named = 0;
             let is_wanted = |name: &String| {
                 named += 1;
-                unasked.asks_for_all()
+                choice.asks_for_all()
                     || !specification(name).is_ok_and(|levels| {
-                        unasked.takes(&levels.into_iter().map(|level| level.value).collect::<Vec<_>>())
+                        choice.leaves_out(&levels.into_iter().map(|level| level.value).collect::<Vec<_>>())
                     })
             };
             session.partitions(&name, is_wanted, |partition| partitions.push(own.place(partition)))?;
             // A table that was renamed or dropped between the calls has no partitions, and must not pass for an empty one.
-            let may_be_gone = named == 0 || partitions.len() + unasked.count() < named;
+            let may_be_gone = named == 0 || partitions.len() + choice.unasked.count() < named;
             if may_be_gone && session.table_of(catalog, dataset)?.is_none() {
                 return Ok(None);
             }
         }
-        // Their order in the answers says nothing.
-        partitions.sort_unstable();
-        let hash = hash(&table, &partitions);
-        let attached = with_attachments.then(|| session.attachments(catalog, dataset, table.owner.as_deref()));
-        // They do not decide on rows, so a metastore that withholds them does not stop a migration.
-        let unknown =
-            |error| (vec![format!("any constraints and grants, which could not be read ({error})")], Vec::new());
-        let (attachments, grants) = attached.map(|answer| answer.unwrap_or_else(unknown)).unwrap_or_default();
-        let mut table = unasked.add_to(TableDescription { acid, attachments, ..description(table, partitions) });
-        table.documentation.grants = grants;
-        Ok(Some(Said { table, hash }))
+        Ok(Some(TableEntry { table, acid, partitions, unasked: choice.unasked }))
     }
 }
 

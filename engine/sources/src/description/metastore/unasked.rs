@@ -1,10 +1,10 @@
 //! Chooses the partitions whose details a metastore is asked for, and keeps the values of the others.
 
+use serde::{Deserialize, Serialize};
 use skein_engine_catalogs::metastore::Table;
 use skein_model::round::{Partition, PartitionScope};
 use skein_model::types::DataType;
 
-use crate::description::TableDescription;
 use crate::window::WindowFilter;
 
 /// The partitions of a table that a description should have.
@@ -15,21 +15,32 @@ pub(crate) struct AskedPartitions<'a> {
 }
 
 /// The partitions that a description leaves out. A new partition outside the window then changes neither its hash nor a plan.
-pub(super) struct UnaskedPartitions<'a> {
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct UnaskedPartitions {
+    pub(super) skipped: Vec<Partition>,
+    pub(super) outside_window: Vec<Partition>,
+}
+
+impl UnaskedPartitions {
+    pub(super) fn count(&self) -> usize {
+        self.skipped.len() + self.outside_window.len()
+    }
+}
+
+pub(super) struct PartitionChoice<'a> {
     scope: &'a PartitionScope,
     /// The listing applies the window again, and reports why it does not fit.
     window: Option<WindowFilter<'a>>,
     keys: Vec<(String, DataType)>,
-    skipped: Vec<Partition>,
-    outside_window: Vec<Partition>,
+    pub(super) unasked: UnaskedPartitions,
 }
 
-impl<'a> UnaskedPartitions<'a> {
+impl<'a> PartitionChoice<'a> {
     pub(super) fn of(table: &Table, asked: AskedPartitions<'a>) -> Self {
         let columns = table.partition_columns.iter();
         let keys = columns.map_while(|column| Some((column.name.clone(), column.type_text.parse().ok()?))).collect();
         let window = asked.window.map(WindowFilter::new);
-        Self { scope: asked.scope, window, keys, skipped: Vec::new(), outside_window: Vec::new() }
+        Self { scope: asked.scope, window, keys, unasked: UnaskedPartitions::default() }
     }
 
     pub(super) fn asks_for_all(&self) -> bool {
@@ -37,23 +48,14 @@ impl<'a> UnaskedPartitions<'a> {
     }
 
     /// Whether the partition with these values is left out.
-    pub(super) fn takes(&mut self, values: &[Option<String>]) -> bool {
+    pub(super) fn leaves_out(&mut self, values: &[Option<String>]) -> bool {
         if self.scope.skips(values) {
-            self.skipped.push(values.to_vec());
+            self.unasked.skipped.push(values.to_vec());
         } else if self.window.as_mut().is_some_and(|window| window.contains(&self.keys, values) == Some(false)) {
-            self.outside_window.push(values.to_vec());
+            self.unasked.outside_window.push(values.to_vec());
         } else {
             return false;
         }
         true
-    }
-
-    pub(super) fn count(&self) -> usize {
-        self.skipped.len() + self.outside_window.len()
-    }
-
-    pub(super) fn add_to(mut self, table: TableDescription) -> TableDescription {
-        self.skipped.sort_unstable();
-        TableDescription { skipped: self.skipped, outside_window: self.outside_window, ..table }
     }
 }

@@ -166,7 +166,7 @@ impl Planning {
         let id =
             self.core.ledger.read(|state| state.migration_id(&self.policy.metadata.name, self.generation, &dataset));
         let merged = self.merged.get(&dataset).cloned().unwrap_or_default();
-        Subject { id, merged, dataset, target, inferred: None }
+        Subject { id, merged, dataset, target, inferred: None, observation: None }
     }
 
     /// Runs the work of each table within the source's budget, and yields the results in order. Each is a task of its own, so a

@@ -10,16 +10,18 @@ use skein_model::problem::Code;
 use skein_model::round::{PartitionScope, SourceListing, backup_name};
 use skein_model::source::InspectionPurpose;
 use skein_node_runtime::planning::inputs::{Known, Reach, Subject, inspect_rivals, moving_target};
+use skein_node_runtime::published::listing::list_to_inspect;
 
 use crate::work::Worker;
 use crate::work::error::WorkError;
 
 impl Worker {
-    /// Inspects these partitions of the tables that `sources` lists, and whatever else the round's plan depends on.
+    /// Inspects these partitions of the job's `listing`, and whatever else the round's plan depends on.
     pub(in crate::work) async fn inspect(
         &self,
         planner: &RoundPlanner,
         sources: &SourceTables,
+        listing: &SourceListing,
         reach: Reach,
         purpose: InspectionPurpose,
     ) -> Result<Inspection, WorkError> {
@@ -28,7 +30,9 @@ impl Worker {
         let migration = self.migration()?;
         let inferred = (migration.step() == skein_ledger::Phase::Preparation).then(|| migration.inferred.clone());
         let target = planner.index.rules.target.name.clone();
-        let subject = Subject { dataset, target, inferred, ..Subject::of_tables(&migration, sources.datasets()) };
+        let observation = listing.observation.clone();
+        let subject =
+            Subject { dataset, target, inferred, observation, ..Subject::of_tables(&migration, sources.datasets()) };
         let known = Known::Published(&planner.index.rules, purpose);
         let mut inspection = subject.inspect_sources(core, policy, reach, known).await?;
         inspection.dataset.clone_from(&context.dataset);
@@ -53,14 +57,7 @@ impl Worker {
         scope: PartitionScope,
     ) -> Result<Arc<SourceListing>, Failure> {
         let sources = &sources.clone().aside(self.context.has_swapped_names);
-        let listing = skein_node_runtime::published::listing::list_all(
-            &self.core,
-            &planner.policy.metadata.owner,
-            sources,
-            scope,
-            None,
-        )
-        .await;
+        let listing = list_to_inspect(&self.core, &planner.policy.metadata.owner, sources, scope).await;
         listing.map(Arc::new).map_err(|failure| match failure.code() {
             Code::SourceUnreadable => Failure::transient(failure.problem),
             _ => failure,

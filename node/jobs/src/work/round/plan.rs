@@ -179,7 +179,7 @@ impl Worker {
                     is_complete = true;
                     continue;
                 };
-                let found = self.inspect(&planner, sources, reach, InspectionPurpose::Round).await?;
+                let found = self.inspect(&planner, sources, &listing, reach, InspectionPurpose::Round).await?;
                 // A file that a writer removed meanwhile is no problem of the table.
                 if !found.problems.is_empty()
                     && within(&*self.list(&planner, sources, scope.clone()).await?, &scope) != within(&listing, &scope)

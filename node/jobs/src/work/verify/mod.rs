@@ -23,7 +23,7 @@ use skein_model::data_plane::{Failure, FileReadings, Survey};
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{Output, PartitionScope, TargetVersion};
 use skein_node_runtime::core::DocumentError;
-use skein_node_runtime::published::listing::list_all;
+use skein_node_runtime::published::listing::list_to_inspect;
 use skein_node_runtime::published::losses::FirstCopy;
 use skein_node_runtime::published::others::{Judgement, RejectsTable};
 use skein_node_runtime::published::{Published, read_files};
@@ -99,7 +99,7 @@ impl Worker {
             findings.add(Comparison::Unknown, problem.brief());
             return self.verified(migration, findings, depth).await;
         }
-        match list_all(core, &planner.policy.metadata.owner, &sources, PartitionScope::All, None).await {
+        match list_to_inspect(core, &planner.policy.metadata.owner, &sources, PartitionScope::All).await {
             // The cut-over goes back to its last round, which decides about a source that is gone.
             Err(failure) if depth == Depth::Final && is_missing_table(&failure.problem) => {
                 findings.add(Comparison::Behind, failure.problem.brief());
@@ -113,7 +113,7 @@ impl Worker {
             }
             Ok(listing) => {
                 self.compare_listing(migration, &planner, &listing, &mut findings).await;
-                self.compare_columns(migration, &planner, &mut findings).await?;
+                self.compare_columns(migration, &planner, &listing, &mut findings).await?;
                 self.compare_tables(migration, &sources, &mut findings).await?;
                 if planner.is_upsert() && accepted.has_other_rows {
                     findings.add(Comparison::Behind, "others have added or removed rows since the last upsert");

@@ -74,13 +74,15 @@ impl Worker {
         &self,
         migration: &Migration,
         planner: &RoundPlanner,
+        listing: &SourceListing,
         findings: &mut Findings,
     ) -> Result<(), WorkError> {
         let rules = &planner.index.rules;
         if rules.follow.is_some() {
             return Ok(());
         }
-        let subject = Subject::of_tables(migration, rules.sources().iter().map(|table| &table.dataset));
+        let mut subject = Subject::of_tables(migration, rules.sources().iter().map(|table| &table.dataset));
+        subject.observation.clone_from(&listing.observation);
         let reach = Reach::Scope(PartitionScope::NoFiles);
         let known = Known::Published(rules, InspectionPurpose::Verification);
         match subject.inspect_sources(&self.core, &planner.policy, reach, known).await {

@@ -30,7 +30,17 @@ pub fn views_among(core: &Core, policy: &Policy, all: &SourceViews) -> SourceVie
     own.map(|(name, view)| (name.clone(), view.clone())).collect()
 }
 
-/// The tables of `included` that are neither views nor the policy's own outputs. Those in `known` are taken as sources without
+/// Those of `tables` that get no migration, because they are views without rows. Hive's materialized views are not among them: their
+/// plans refuse them, so that their rows are not left behind unnoticed.
+pub async fn plain_views(core: &Core, policy: &Policy, tables: Vec<TableName>) -> Result<BTreeSet<TableName>, Problem> {
+    if tables.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let found = core.act(|plane| plane.plain_views(policy.spec.source.connection.clone(), tables)).await;
+    Ok(readable(found).map_err(|failure| failure.problem)?.into_iter().flatten().collect())
+}
+
+/// The tables of `included` that are neither plain views nor the policy's own outputs. Those in `known` are taken as sources without
 /// a question.
 pub async fn sources(
     core: &Core,
@@ -38,10 +48,9 @@ pub async fn sources(
     mut included: Vec<TableName>,
     known: &BTreeSet<TableName>,
 ) -> Result<Vec<TableName>, Problem> {
-    if included.iter().any(|table| !known.contains(table)) {
-        let views = views(core, policy).await?;
-        included.retain(|table| known.contains(table) || !views.contains_key(table));
-    }
+    let new = included.iter().filter(|table| !known.contains(table)).cloned().collect();
+    let views = plain_views(core, policy, new).await?;
+    included.retain(|table| !views.contains(table));
     // The guard keeps outputs out of a warehouse of folders.
     if matches!(core.config.connections.get(&policy.spec.source.connection), Some(Connection::HiveFiles(_))) {
         return Ok(included);
