@@ -126,3 +126,25 @@ fn a_store_lists_every_file_once_and_only_the_names_of_skipped_partitions() {
         contents.files.iter().map(|file| (file.id, file.path)).eq(listed.iter().map(|file| (file.id(), file.path)))
     );
 }
+
+#[test]
+fn an_inspection_lists_a_store_again_only_if_the_listing_took_several_answers() {
+    for (objects, is_listed_again) in [(10, false), (1_500, true)] {
+        let requests = Arc::new(AtomicUsize::new(0));
+        // Marks of jobs are never opened, and this store can only be listed.
+        let keys = (0..objects).map(|number| format!("w/d.db/t/n={number}/_SUCCESS")).collect();
+        let (source, _) = in_store(keys, Arc::clone(&requests));
+        let name = TableName::new("d", "t");
+        let all = ListRequest::all("legacy".into(), name.clone(), Default::default());
+        let listing = source.list_partitions(&ListRequest { is_inspected_next: true, ..all }).unwrap();
+        let count = |observation| {
+            requests.store(0, Ordering::Relaxed);
+            let reading = skein_model::source::ReadOptions { observation, ..Default::default() };
+            source.inspect(&name, TargetState::default(), (&PartitionScope::All, &reading)).unwrap();
+            requests.load(Ordering::Relaxed)
+        };
+        let (after_listing, alone) = (count(listing.observation), count(None));
+        assert!(alone > 0);
+        assert_eq!(after_listing, if is_listed_again { alone } else { 0 }, "{objects} objects");
+    }
+}

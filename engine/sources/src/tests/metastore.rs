@@ -1,5 +1,7 @@
 //! A source whose metastore answers wrongly, or changes between two calls.
 
+use std::sync::mpsc::{self, Receiver};
+
 use skein_engine_storage::files::Files;
 use skein_engine_testing::metastore as stand_in;
 use skein_engine_testing::metastore::{
@@ -9,9 +11,11 @@ use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
 use skein_model::inspection::TargetState;
 use skein_model::problem::Code;
-use skein_model::round::ListRequest;
+use skein_model::round::{ListRequest, PartitionScope};
+use skein_model::source::ReadOptions;
 use thrift::protocol::{TListIdentifier, TOutputProtocol, TType};
 
+use super::Warehouse;
 use crate::HiveSource;
 use crate::hive::Origin;
 
@@ -112,4 +116,119 @@ fn tables_that_several_sessions_read_are_each_visited_once_and_in_order() {
     });
     outcome.unwrap();
     assert_eq!(visited, Vec::from_iter(names.iter().map(|name| TableName::new("db", name))));
+}
+
+fn columns(output: &mut Output<'_>, name: &str) {
+    output.write_list_begin(&TListIdentifier::new(TType::Struct, 1)).unwrap();
+    structure(output, |output| {
+        text_field(output, 1, name);
+        text_field(output, 2, "string");
+    });
+}
+
+/// A metastore with the table `music.t`, whose partitions are `dt=1` and `dt=2`. The receiver gets the name of each call.
+fn with_two_partitions(warehouse: &Warehouse) -> (HiveSource, Receiver<String>) {
+    warehouse.parquet("t/dt=1/a", 1);
+    warehouse.parquet("t/dt=2/a", 2);
+    let folder = warehouse.path("t").display().to_string();
+    let (tell, calls) = mpsc::channel();
+    let address = stand_in::serve_requests(false, move |call, sequence, request| {
+        tell.send(call.to_owned()).unwrap();
+        let storage = |output: &mut Output<'_>, below: &str| {
+            structure(output, |output| {
+                field(output, 1, TType::List, |output| columns(output, "s"));
+                text_field(output, 2, &format!("{folder}/{below}"));
+            });
+        };
+        let table = |output: &mut Output<'_>| {
+            structure(output, |output| {
+                field(output, 7, TType::Struct, |output| storage(output, ""));
+                field(output, 8, TType::List, |output| columns(output, "dt"));
+            });
+        };
+        let partitions = |output: &mut Output<'_>| {
+            let is_asked = |day: &&str| String::from_utf8_lossy(request).contains(&format!("dt={day}"));
+            let days: Vec<&str> = ["1", "2"].into_iter().filter(is_asked).collect();
+            output.write_list_begin(&TListIdentifier::new(TType::Struct, days.len().try_into().unwrap())).unwrap();
+            for day in days {
+                structure(output, |output| {
+                    field(output, 1, TType::List, |output| texts(output, &[day]));
+                    field(output, 6, TType::Struct, |output| storage(output, &format!("dt={day}")));
+                });
+            }
+        };
+        let empty = |output: &mut Output<'_>| output.write_list_begin(&TListIdentifier::new(TType::Struct, 0)).unwrap();
+        Reaction::Send(match call {
+            "get_table_req" => reply(call, sequence, TType::Struct, |output| {
+                structure(output, |output| field(output, 1, TType::Struct, table));
+            }),
+            "get_partition_names" => reply(call, sequence, TType::List, |output| texts(output, &["dt=1", "dt=2"])),
+            "get_partitions_by_names" => reply(call, sequence, TType::List, partitions),
+            "list_privileges" => reply(call, sequence, TType::List, empty),
+            _ => reply(call, sequence, TType::Struct, |output| {
+                structure(output, |output| field(output, 1, TType::List, empty));
+            }),
+        })
+    });
+    (HiveSource::of_metastore("legacy".into(), config(&[address]), Files::new(Default::default())), calls)
+}
+
+#[test]
+fn an_inspection_asks_the_metastore_only_for_what_the_listing_lacks_and_finds_the_same() {
+    let warehouse = Warehouse::new(None);
+    let (source, calls) = with_two_partitions(&warehouse);
+    let name = TableName::new("music", "t");
+    let second = || PartitionScope::Only([vec![Some("2".to_owned())]].into());
+    for (listed, inspected, is_published, files, expected_calls) in [
+        (PartitionScope::All, PartitionScope::All, false, 2, 7),
+        (PartitionScope::All, PartitionScope::All, true, 2, 0),
+        (PartitionScope::All, second(), true, 1, 0),
+        (second(), second(), true, 1, 0),
+        (second(), PartitionScope::All, true, 2, 3),
+    ] {
+        let all = ListRequest::all("legacy".into(), name.clone(), Default::default());
+        let listing = source.list_partitions(&ListRequest { scope: listed, is_inspected_next: true, ..all }).unwrap();
+        assert_eq!(
+            calls.try_iter().collect::<Vec<_>>(),
+            ["get_table_req", "get_partition_names", "get_partitions_by_names"]
+        );
+
+        let inspect = |observation| {
+            let mut reading = ReadOptions { observation, ..ReadOptions::default() };
+            reading.rules.is_published = is_published;
+            source.inspect_part(&name, TargetState::default(), (&inspected, &reading)).unwrap()
+        };
+        let inspection = inspect(listing.observation);
+        assert_eq!(calls.try_iter().count(), expected_calls);
+        assert_eq!(inspection.problems, []);
+        assert_eq!(inspection.files.len(), files);
+        assert_eq!(inspection, inspect(None));
+        calls.try_iter().for_each(drop);
+    }
+}
+
+#[test]
+fn views_are_told_by_lists_of_names_and_a_materialized_view_is_not_a_plain_one() {
+    let (tell, read) = mpsc::channel();
+    let address = stand_in::serve_requests(false, move |call, sequence, request| {
+        let request = String::from_utf8_lossy(request);
+        let names = |names: &[&str]| reply(call, sequence, TType::List, |output| texts(output, names));
+        Reaction::Send(match call {
+            "get_tables_by_type" if request.contains("VIRTUAL_VIEW") => names(&["plain"]),
+            "get_tables_by_type" => names(&["stored"]),
+            "get_table_req" => {
+                tell.send(request.contains("stored")).unwrap();
+                let table =
+                    |output: &mut Output<'_>| structure(output, |output| text_field(output, 12, "MATERIALIZED_VIEW"));
+                reply(call, sequence, TType::Struct, |output| {
+                    structure(output, |output| field(output, 1, TType::Struct, table));
+                })
+            }
+            _ => names(&[]),
+        })
+    });
+    let source = HiveSource::of_metastore("legacy".into(), config(&[address]), Files::new(Default::default()));
+    let names = ["plain", "stored", "table"].map(|name| TableName::new("db", name));
+    assert_eq!(crate::Source::Hive(source).plain_views(names.to_vec()).unwrap(), names[..1]);
+    assert_eq!(read.try_iter().collect::<Vec<_>>(), [true], "only the materialized view's entry is read");
 }

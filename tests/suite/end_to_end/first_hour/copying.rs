@@ -82,6 +82,53 @@ fn a_second_run_repairs_lost_files_tells_what_left_and_claims_only_what_it_check
 }
 
 #[test]
+fn a_second_run_records_nothing_for_an_unchanged_table_and_notices_each_change() {
+    let names = ["grown", "hidden", "same", "truncated"];
+    let files = names.map(|name| format!("a.db/{name}/x"));
+    let world = World::with(&files.each_ref().map(|file| (file.as_str(), FEW)));
+    // The number of syncs that each table has had. Every sync is followed by a verification.
+    let copy = |code: i32| {
+        let command = format!("skein copy legacy/warehouse '{}' -o json", world.lake().display());
+        let answer = shell(world.root(), &command).ended_with(code).json();
+        let tables = answer["tables"].as_array().unwrap().iter();
+        let syncs = tables.map(|table| table["migration"]["row"]["follow"]["syncsRequested"].as_u64().unwrap_or(0));
+        (syncs.collect::<Vec<_>>(), answer)
+    };
+    let (_, first) = copy(0);
+    let (syncs, second) = copy(0);
+    assert_eq!(syncs, [0, 0, 0, 0]);
+    for table in 0..names.len() {
+        assert_eq!(second["publishedEarlier"][table]["checked"], "metadata");
+        assert_eq!(second["tables"][table]["migration"]["history"], first["tables"][table]["migration"]["history"]);
+    }
+
+    world.write(&[("a.db/grown/y", FEW), ("a.db/hidden/_old/y", FEW)]);
+    for file in contents(&world.lake().join("a/truncated/data")).into_keys().filter(|file| file.is_file()) {
+        std::fs::write(file, "PAR1").unwrap();
+    }
+    let (syncs, third) = copy(0);
+    assert_eq!(syncs, [1, 1, 0, 1]);
+    assert!(third["tables"][1]["omissions"].to_string().contains("_old"), "{third}");
+    assert_eq!(world.outside(&["count", "a.grown", "id >= 1"]), 4);
+    assert_eq!(world.outside(&["count", "a.truncated", "id >= 1"]), 2);
+    assert_eq!(copy(0).0, [1, 1, 0, 1], "a table that has had a round is compared with its listing");
+}
+
+#[test]
+fn a_materialized_view_is_refused_and_a_plain_view_is_left_out() {
+    let world = World::with(&[("a.db/t/x", FEW), ("a.db/sums/x", FEW)]);
+    let tables = serde_json::json!({ "a.sums": { "type": "MATERIALIZED_VIEW" }, "a.v": { "type": "VIRTUAL_VIEW" } });
+    std::fs::write(world.root().join("tables.json"), serde_json::json!({ "tables": tables }).to_string()).unwrap();
+    let answer =
+        shell(world.root(), "skein copy legacy/warehouse new --description tables.json -o json").ended_with(3).json();
+    assert_eq!(published(&answer), ["a.t"]);
+    assert_eq!(answer["tables"].as_array().unwrap().len(), 2);
+    let problem = &answer["tables"][0]["migration"]["problem"];
+    assert_eq!(problem["code"], "NOT_A_TABLE");
+    assert!(problem.to_string().contains("It is a materialized view"), "{problem}");
+}
+
+#[test]
 fn a_folder_is_taken_for_a_table_a_database_or_a_warehouse_by_what_it_holds() {
     let world = World::with(&[
         ("a.db/one/x", FEW),
@@ -124,8 +171,8 @@ fn plain_files_are_copied_with_their_reading_and_again_when_asked_or_gone() {
     let said = copy(&format!("{named} --anew --verbose")).ended_with(0).stdout;
     assert!(said.contains("year string, month string"), "{said}");
     for removed in ["new/*", "new/shop/events", "new/catalog.db*"] {
-        // After a second run, the table's last round is a verification.
-        copy(named).ended_with(0);
+        // After this run, the table's last round is a verification.
+        copy(&format!("{named} --verify")).ended_with(0);
         shell(world.root(), &format!("rm -r {removed}")).ended_with(0);
         let said = copy(named).ended_with(0).stdout;
         assert!(said.contains("equals its source: 6 rows"), "{removed}: {said}");
