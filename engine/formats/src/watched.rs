@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind, Read};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use skein_engine_storage::failure::copy_of;
 use skein_engine_storage::files::{Archived, Cursor, Opened};
 use skein_engine_storage::threads::lock;
 
@@ -74,7 +75,7 @@ fn record(failure: &Mutex<Option<io::Error>>, error: &io::Error) {
     let copy = match error.raw_os_error() {
         Some(number) => io::Error::from_raw_os_error(number),
         None if Archived::caused(error) => io::Error::new(error.kind(), Archived),
-        None => io::Error::new(error.kind(), error.to_string()),
+        None => copy_of(error),
     };
     *lock(failure) = Some(copy);
 }

@@ -1,7 +1,4 @@
-//! Turning errors of the operating system and of libraries into failures with a stable code.
-//!
-//! In: an error, what was being done, and where. Out: a [`Failure`]. Holds: which errors mean a full disk, which
-//! may go away by themselves. Not here: failures that data cause (where the data is read).
+//! Turns errors of the operating system and of libraries into failures with a stable code.
 
 use std::error::Error;
 use std::io;
@@ -9,6 +6,7 @@ use std::io;
 use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::{Code, Problem};
 
+use crate::classify::{FailureCause, RequestEffect, ServiceError, classify};
 use crate::kerberos::KerberosError;
 use crate::refusal::{StoreRefusal, cause_in};
 
@@ -23,22 +21,49 @@ pub fn of_io(doing: &str, place: &str, error: &io::Error) -> Failure {
     if let Some(failure) = cause_in::<Failure>(error) {
         return failure.clone();
     }
-    if let Some(kerberos) = KerberosError::inside(error) {
-        return Failure::transient(kerberos.problem(Code::Io)).outage_of(Service::Target);
-    }
-    // It uses up attempts. It is not permanent, which callers would take for a fact about the table.
-    if let Some(refusal) = StoreRefusal::inside(error) {
-        let why = format!("{place}: {refusal}");
-        return Failure::transient(Problem::new(Code::Io, format!("{doing} failed"), why, refusal.advice()));
-    }
     let code = io_code(error);
     let next = match code {
         Code::DiskFull => "Free space in the target's warehouse; Skein retries automatically",
         Code::MemoryExceeded => "Lower the number of parallel batches or give the node more memory",
         _ => "Check that the location is reachable and that Skein may use it; Skein retries automatically",
     };
-    let failure = Failure::transient(Problem::new(code, format!("{doing} failed"), format!("{place}: {error}"), next));
-    if is_outage(error) { failure.outage_of(Service::Target) } else { failure }
+    of_io_problem(error, Problem::new(code, format!("{doing} failed"), format!("{place}: {error}"), next))
+}
+
+/// The failure of an I/O error that `problem` describes. It is never permanent, which callers would take for a fact about the table.
+#[must_use]
+pub fn of_io_problem(error: &io::Error, problem: Problem) -> Failure {
+    let problem = match KerberosError::inside(error) {
+        Some(kerberos) => kerberos.problem(Code::Io),
+        None => Problem { next: StoreRefusal::advice_or(error, &problem.next), ..problem },
+    };
+    classify(cause_of(error), RequestEffect::Harmless, problem)
+}
+
+/// The cause that the types in an error's chain show.
+#[must_use]
+pub fn cause_of(error: &(dyn Error + 'static)) -> FailureCause {
+    if let Some(refusal) = StoreRefusal::inside(error) {
+        refusal.cause()
+    } else if let Some(error) = cause_in::<ServiceError>(error) {
+        error.cause
+    } else if let Some(failure) = cause_in::<Failure>(error) {
+        FailureCause::of_problem(&failure.problem)
+    } else if cause_in::<KerberosError>(error).is_some() {
+        // The next login reads the keytab again, so the work continues by itself after a repair.
+        FailureCause::Unavailable
+    } else {
+        io_error_in(error).map_or(FailureCause::Passing, |error| FailureCause::of_io(error.kind()))
+    }
+}
+
+/// A copy of an error that is classified like the original.
+#[must_use]
+pub fn copy_of(error: &io::Error) -> io::Error {
+    match StoreRefusal::inside(error) {
+        Some(refusal) => io::Error::new(error.kind(), refusal.clone()),
+        None => io::Error::new(error.kind(), ServiceError { cause: cause_of(error), why: error.to_string() }),
+    }
 }
 
 /// The failure of using a temporary file of this node.
@@ -49,21 +74,9 @@ pub fn of_temporary_file(doing: &str, error: &io::Error) -> Failure {
     failure
 }
 
-/// Whether an error shows by its kind that a store is down, full or read-only. A timeout, a denied access or a server's error may
-/// be about one file, so those do not.
+/// Whether an error says nothing about its file, because the store is down, full or throttled, or refuses the credentials.
 pub fn is_outage(error: &io::Error) -> bool {
-    use io::ErrorKind as Kind;
-    matches!(
-        io_error_in(error).unwrap_or(error).kind(),
-        Kind::StorageFull
-            | Kind::QuotaExceeded
-            | Kind::ReadOnlyFilesystem
-            | Kind::ConnectionRefused
-            | Kind::HostUnreachable
-            | Kind::NetworkUnreachable
-            | Kind::NetworkDown
-            | Kind::NotConnected
-    )
+    cause_of(error) != FailureCause::Passing
 }
 
 /// The failure behind any library's error: that of the I/O error in its chain if there is one, else `otherwise`.

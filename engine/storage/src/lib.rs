@@ -6,6 +6,7 @@
 
 pub mod blocking;
 pub mod cancel;
+pub mod classify;
 pub mod failure;
 pub mod files;
 pub mod fingerprint;

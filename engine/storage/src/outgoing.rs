@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use skein_model::outgoing::is_meant;
+use skein_model::time::backoff::Backoff;
 use skein_trust::Authorities;
+use tokio::time::Instant;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a request may take until its response begins: far below the life of a tombstone, which outlives every request.
@@ -15,6 +17,30 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Most bytes of a response, such as a table's metadata with its schema and references.
 pub const MAX_ANSWER_BYTES: usize = 64 * 1024 * 1024;
+
+/// How long a request is retried. Longer waits are left to the control plane, where they hold no slot.
+pub(crate) const RETRY_FOR: Duration = Duration::from_secs(45);
+const RETRY_DELAYS: Backoff = Backoff::from_millis(50, 5_000);
+
+/// The retries of one request, which only time limits.
+#[derive(Debug, Default)]
+pub struct Retries {
+    first_failure: Option<Instant>,
+    count: u32,
+}
+
+impl Retries {
+    /// Sleeps until the next retry. Returns false at once if the time is up.
+    pub async fn back_off(&mut self) -> bool {
+        if self.first_failure.get_or_insert_with(Instant::now).elapsed() > RETRY_FOR {
+            return false;
+        }
+        let (random, _) = uuid::Uuid::new_v4().as_u64_pair();
+        tokio::time::sleep(Duration::from_millis(RETRY_DELAYS.jittered_millis(self.count, random))).await;
+        self.count += 1;
+        true
+    }
+}
 
 /// A client that follows no redirects, because its credentials are for one service.
 pub fn client(authorities: &Authorities) -> reqwest::ClientBuilder {

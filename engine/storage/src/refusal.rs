@@ -1,13 +1,15 @@
-//! Failures of an object store that only a person can mend: a wrong setting, a missing right, an object that cannot be addressed.
-//! None of them is an outage.
+//! The failures of an object store that Skein knows by their cause: a wrong setting, a missing right, an object that cannot be
+//! addressed, throttling. Only a person can mend them, except for throttling.
 
 use std::error::Error;
 use std::io;
 
+use crate::classify::FailureCause;
+
 /// Causes of an error that are followed. A longer chain is a cycle.
 const MAX_CAUSES: usize = 16;
 
-/// A request that waiting will not make succeed.
+/// A request that is not worth repeating at once.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{reason} ({detail})")]
 pub struct StoreRefusal {
@@ -28,7 +30,11 @@ pub(crate) enum RefusalReason {
     #[error("the credentials are not accepted; they come from {settings}, or from the platform")]
     Credentials { settings: &'static str },
     #[error("access is denied; this request needs {right}")]
-    Denied { right: &'static str },
+    Denied { right: &'static str, is_s3: bool },
+    #[error("this machine's clock differs too much from the store's")]
+    Clock,
+    #[error("the store throttles the requests")]
+    Throttled,
     #[error("the encryption key cannot be used; this request needs {right}")]
     EncryptionKey { right: &'static str },
     #[error("the store lacks a feature that aws_conditional_put or aws_checksum_algorithm asks for")]
@@ -44,6 +50,16 @@ pub(crate) enum RefusalReason {
 }
 
 impl RefusalReason {
+    /// The reason for a cause that all services share. `settings` are those that the credentials come from.
+    pub(crate) fn of(cause: FailureCause, settings: &'static str) -> Option<Self> {
+        match cause {
+            FailureCause::Throttled => Some(Self::Throttled),
+            FailureCause::Clock => Some(Self::Clock),
+            FailureCause::Credentials => Some(Self::Credentials { settings }),
+            _ => None,
+        }
+    }
+
     pub(crate) fn with(self, detail: impl Into<String>) -> StoreRefusal {
         StoreRefusal { reason: self, detail: detail.into() }
     }
@@ -65,11 +81,22 @@ impl StoreRefusal {
     /// The next step of a problem with this error: that of its refusal, or else the `usual` one.
     #[must_use]
     pub fn advice_or(error: &io::Error, usual: &str) -> String {
-        Self::inside(error).map_or_else(|| usual.to_owned(), Self::advice)
+        Self::inside(error).and_then(Self::advice).unwrap_or_else(|| usual.to_owned())
     }
 
-    pub(crate) fn advice(&self) -> String {
-        match &self.reason {
+    pub(crate) fn cause(&self) -> FailureCause {
+        match self.reason {
+            RefusalReason::Throttled => FailureCause::Throttled,
+            RefusalReason::Clock => FailureCause::Clock,
+            RefusalReason::Credentials { .. } => FailureCause::Credentials,
+            _ => FailureCause::Passing,
+        }
+    }
+
+    /// None if the advice follows from the cause.
+    fn advice(&self) -> Option<String> {
+        Some(match &self.reason {
+            RefusalReason::Throttled | RefusalReason::Clock | RefusalReason::Credentials { .. } => return None,
             RefusalReason::Region(region) => {
                 format!("Remove aws_endpoint, or set it and aws_region to those of {region}")
             }
@@ -79,10 +106,10 @@ impl StoreRefusal {
             RefusalReason::NoBucket(_) => {
                 "Correct the bucket's name or the endpoint in the connection, or create the bucket".into()
             }
-            RefusalReason::Credentials { .. } => {
-                "Correct or renew the credentials; `skein connections check` shows which identity is used".into()
+            RefusalReason::Denied { right, is_s3 } => {
+                let payer = ". If the bucket has Requester Pays, set the storage option aws_request_payer=true";
+                format!("Grant the connection's identity {right}{}", if *is_s3 { payer } else { "" })
             }
-            RefusalReason::Denied { right } => format!("Grant the connection's identity {right}"),
             RefusalReason::EncryptionKey { right } => {
                 format!("Check that the key exists and is enabled, and grant {right}")
             }
@@ -102,7 +129,7 @@ impl StoreRefusal {
             RefusalReason::DoubleSlash => {
                 "Rename the object so that its key has single slashes, or move it out of the table".into()
             }
-        }
+        })
     }
 
     /// The nearest kind of error of the operating system.
@@ -112,13 +139,8 @@ impl StoreRefusal {
             Reason::NoBucket(_) => io::ErrorKind::NotFound,
             Reason::Denied { .. } | Reason::EncryptionKey { .. } => io::ErrorKind::PermissionDenied,
             Reason::Transcoded | Reason::DoubleSlash => io::ErrorKind::InvalidInput,
-            // These say nothing about the object, so callers must not take it for missing or unreadable.
-            Reason::Region(_)
-            | Reason::Endpoint
-            | Reason::Credentials { .. }
-            | Reason::Unsupported
-            | Reason::PlainHttp
-            | Reason::Certificate => io::ErrorKind::Other,
+            // The others say nothing about the object, so callers must not take it for missing or unreadable.
+            _ => io::ErrorKind::Other,
         }
     }
 }

@@ -46,10 +46,10 @@ class CloudScene(Scene):
         wait_until(lambda: shown()["row"]["phase"] == phase, f"db.{table} to be {phase}")
         return shown()
 
-    def require_refusal(self, table: str, why: str, advice: str, lake: str = "lake") -> None:
-        """A table that waits for an outage is never quarantined."""
+    def require_refusal(self, table: str, why: str, advice: str, lake: str = "lake", phase: str = "quarantined") -> None:
+        """A table that waits for an outage never stops."""
         self.apply(table, [table], target={"connection": lake}, run={"attempts": 1})
-        problem = self.await_phase(table, "quarantined")["problem"]
+        problem = self.await_phase(table, phase)["problem"]
         require(why in problem["why"], f"{why} is not named: {problem}")
         require(advice in problem["next"], f"{advice} is not advised: {problem}")
 
@@ -168,7 +168,7 @@ def settings(programs: Path, folder: Path) -> None:
         for name, (_, named) in mistakes.items():
             scene.add_days(name, range(1))
             scene.require_failed_check(name, named)
-            scene.require_refusal(name, named, named, lake=name)
+            scene.require_refusal(name, named, named, lake=name, phase="paused" if name == "keys" else "quarantined")
 
 
 if __name__ == "__main__":

@@ -30,3 +30,31 @@ fn a_wrong_setting_is_named_and_is_no_outage() {
     let front = Service::start_with("tls", &["127.0.0.1:1"]);
     story(&["settings", front.text("url")]);
 }
+
+/// `skein copy` against services that throttle it or refuse its credentials.
+fn trouble(name: &str) {
+    let mut command = without_clouds(python());
+    command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/python/stores/troubles.py"));
+    command.arg(Program::Node.path().with_file_name("")).arg(name);
+    run(command, "").ended_with(0);
+}
+
+#[test]
+fn a_table_is_copied_under_a_rate_limit_with_few_refused_reads() {
+    trouble("rate_limit");
+}
+
+#[test]
+fn workers_get_the_keys_of_a_program_from_the_node_and_survive_their_expiry() {
+    trouble("key_program");
+}
+
+#[test]
+fn expired_keys_are_named_at_every_step_of_a_copy() {
+    trouble("expired_keys");
+}
+
+#[test]
+fn a_catalog_that_needs_a_login_says_so_at_once() {
+    trouble("login");
+}

@@ -3,6 +3,8 @@
 use arrow::buffer::BooleanBuffer;
 use skein_engine_rows::checksum::ChecksumError;
 use skein_engine_rows::transform::TransformError;
+use skein_engine_storage::failure::of_io;
+use skein_engine_storage::files::{Files, Opened};
 use skein_model::data_plane::Failure;
 use skein_model::plan::{Plan, SparkRole};
 use skein_model::problem::{Code, Problem};
@@ -34,6 +36,14 @@ pub(crate) fn placed(work: &Work<'_>, error: TransformError, place: Place, keep:
 /// The failure of a checksum that cannot be computed.
 pub(crate) fn refused(work: &Work<'_>, error: ChecksumError) -> Failure {
     Failure::permanent(Problem::from(error).of(&work.plan().source.dataset))
+}
+
+/// Opens a file that this run has staged.
+pub(crate) fn open_staged(files: &Files, plan: &Plan, place: &str) -> Result<Opened, Failure> {
+    files.open(place).map_err(|error| match error.kind() {
+        std::io::ErrorKind::NotFound => changed(plan, place, &error.to_string()),
+        _ => of_io("reading a staged file", place, &error),
+    })
 }
 
 /// A staged file is not what was written. Another attempt writes new files.

@@ -8,12 +8,12 @@ use std::io::Write;
 use std::ops::Range;
 
 use bytes::Bytes;
-use skein_engine_storage::failure::{OrFailure, of_io};
+use skein_engine_storage::failure::OrFailure;
 use skein_engine_storage::files::{Opened, StagedWriter, Unsynced};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use twox_hash::XxHash3_64;
 
-use super::failures::changed;
+use super::failures::{changed, open_staged};
 use super::work::{Counters, Work};
 
 const TRAILER_BYTES: u64 = 16;
@@ -70,10 +70,7 @@ pub(super) struct IndexedFile<'a> {
 
 impl<'a> IndexedFile<'a> {
     pub(super) fn open(work: &'a Work<'a>, file: &'a StagedFile) -> Result<Self, Failure> {
-        let opened = work.files.open(&file.location).map_err(|error| match error.kind() {
-            std::io::ErrorKind::NotFound => changed(work.plan(), &file.location, &error.to_string()),
-            _ => of_io("reading a scratch file", &file.location, &error),
-        })?;
+        let opened = open_staged(work.files, work.plan(), &file.location)?;
         Ok(Self { work, file, opened })
     }
 

@@ -7,19 +7,20 @@ mod read;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
+use reqwest::StatusCode;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use skein_engine_storage::classify::{FailureCause, RequestEffect, classify};
 use skein_engine_storage::failure::sentence;
 use skein_engine_storage::files::AwsSigner;
 use skein_engine_storage::io_runtime::IoRuntime;
-use skein_engine_storage::outgoing;
+use skein_engine_storage::outgoing::{self, Retries};
 use skein_model::connection::{GlueCatalog, StorageOptions};
-use skein_model::data_plane::{Failure, Service};
+use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::shortened;
-use skein_model::time::backoff::Backoff;
 
 pub use entries::GlueEntries;
 pub(crate) use objects::GlueTable;
@@ -27,10 +28,6 @@ pub(crate) use objects::GlueTable;
 /// Glue's limit.
 pub(crate) const MAX_NAME_CHARS: usize = 255;
 
-/// How long a call is repeated here. The control plane retries later anyway.
-const RETRY_FOR: Duration = Duration::from_secs(45);
-const FIRST_BACKOFF: Duration = Duration::from_millis(50);
-const MAX_BACKOFF: Duration = Duration::from_secs(5);
 const SHOWN_CHARS: usize = 500;
 
 const ACCESS_DENIED: &str = "AccessDeniedException";
@@ -53,54 +50,57 @@ pub struct Glue {
 #[derive(Debug)]
 pub struct GlueError {
     operation: &'static str,
-    cause: GlueCause,
+    cause: FailureCause,
+    /// The name of Glue's exception; empty if it sent none.
+    exception: String,
+    is_of_lake_formation: bool,
     why: String,
 }
 
-#[derive(Debug, PartialEq, Eq)]
-enum GlueCause {
-    /// The configuration or the response cannot be used.
-    Unusable,
-    /// The request did not leave this node.
-    NotSent,
-    Throttled,
-    /// The request may or may not have been carried out.
-    Unclear,
-    /// Glue refused it with this exception.
-    Refused(String),
-}
-
 impl GlueError {
+    fn new(operation: &'static str, cause: FailureCause, why: impl Into<String>) -> Self {
+        Self { operation, cause, exception: String::new(), is_of_lake_formation: false, why: why.into() }
+    }
+
+    /// Glue answers 400 to throttling and to its own faults too, so the exception's name decides.
+    fn of_response(operation: &'static str, status: StatusCode, body: &str) -> Self {
+        let error: Value = serde_json::from_str(body).unwrap_or_default();
+        let exception = error["__type"].as_str().and_then(|name| name.rsplit('#').next()).unwrap_or_default();
+        let message = error["Message"].as_str().or(error["message"].as_str());
+        let said = message.map_or_else(|| body.to_owned(), |text| format!("{exception}: {text}"));
+        Self {
+            operation,
+            cause: FailureCause::of_http(status.as_u16(), exception),
+            exception: exception.to_owned(),
+            // Only the message tells it from a denial by IAM. The names of tables come later in it.
+            is_of_lake_formation: message.is_some_and(|text| text.starts_with("Insufficient Lake Formation")),
+            why: format!("{status}: {}", shortened(&said, SHOWN_CHARS)),
+        }
+    }
+
     /// Whether Glue refused the call with this exception.
     pub fn is(&self, exception: &str) -> bool {
-        matches!(&self.cause, GlueCause::Refused(name) if name == exception)
+        self.exception == exception && !self.cause.is_uncertain()
     }
 }
 
 impl From<GlueError> for Failure {
-    fn from(GlueError { operation, cause, why }: GlueError) -> Self {
-        let problem =
-            |next: &str| Problem::new(Code::CatalogUnavailable, format!("Glue's {operation} failed"), &why, next);
-        let passing = "Check that the node can reach Glue, and the account's quotas; Skein retries automatically";
-        match cause {
-            GlueCause::Unclear if !is_read(operation) => Self::unknown(problem(passing)),
-            GlueCause::Unclear => Self::transient(problem(passing)),
-            GlueCause::NotSent | GlueCause::Throttled => Self::transient(problem(passing)).outage_of(Service::Target),
-            GlueCause::Refused(name) if name == CONCURRENT || name.starts_with("ExpiredToken") => {
-                Self::transient(problem(passing))
-            }
+    fn from(GlueError { operation, cause, is_of_lake_formation, why, .. }: GlueError) -> Self {
+        let next = match cause {
             // It does not count as "not found": the name may be taken by a table that the identity cannot see.
-            GlueCause::Refused(name) if name == ACCESS_DENIED && why.contains("Lake Formation") => {
-                Self::permanent(problem(
-                    "Grant the permission in Lake Formation. It also denies names that do not exist, \
-                     so create a target's database first, and grant CREATE_TABLE and DESCRIBE on it",
-                ))
+            _ if is_of_lake_formation => {
+                "Grant the permission in Lake Formation. It also denies names that do not exist, \
+                 so create a target's database first, and grant CREATE_TABLE and DESCRIBE on it"
+                    .to_owned()
             }
-            GlueCause::Refused(_) | GlueCause::Unusable => Self::permanent(problem(&format!(
+            FailureCause::Rejected => format!(
                 "Check the connection's region and catalogId, and that its identity is allowed glue:{operation}; \
                  `skein connections check` names the identity"
-            ))),
-        }
+            ),
+            _ => "Check that the node can reach Glue; Skein retries automatically".to_owned(),
+        };
+        let effect = if is_read(operation) { RequestEffect::Harmless } else { RequestEffect::Change };
+        classify(cause, effect, Problem::new(Code::CatalogUnavailable, format!("Glue's {operation} failed"), why, next))
     }
 }
 
@@ -141,80 +141,95 @@ impl Glue {
         )))
     }
 
-    /// Calls an operation. A throttled call is repeated, and so is a read without a clear response.
+    /// Calls an operation.
     pub fn call<T: DeserializeOwned>(&self, operation: &'static str, mut body: Value) -> Result<T, GlueError> {
         if let Some(id) = &self.config.catalog_id {
             body["CatalogId"] = id.as_str().into();
         }
-        let began = Instant::now();
-        let mut retries = 0;
-        loop {
-            let sent = self.runtime.wait(self.send(operation, &body));
-            let (cause, why) = match sent.unwrap_or_else(|error| Err((GlueCause::NotSent, error.to_string()))) {
-                Ok(answer) => return Ok(answer),
-                Err(failed) => failed,
-            };
-            let may_repeat = cause == GlueCause::Throttled || (cause == GlueCause::Unclear && is_read(operation));
-            if !may_repeat || began.elapsed() > RETRY_FOR {
-                let why = match body["DatabaseName"].as_str() {
-                    Some(database) => format!("in the database {database}: {why}"),
-                    None => why,
-                };
-                return Err(GlueError { operation, cause, why });
-            }
-            let (random, _) = uuid::Uuid::new_v4().as_u64_pair();
-            let millis = Backoff::new(FIRST_BACKOFF, MAX_BACKOFF).jittered_millis(retries, random);
-            std::thread::sleep(Duration::from_millis(millis));
-            retries += 1;
-        }
+        let sent = self.runtime.wait(self.send_with_retries(operation, &body));
+        let sent = sent.map_err(|error| GlueError::new(operation, FailureCause::Unavailable, error.to_string()))?;
+        sent.map_err(|error| match body["DatabaseName"].as_str() {
+            Some(database) => GlueError { why: format!("in the database {database}: {}", error.why), ..error },
+            None => error,
+        })
     }
 
-    async fn send<T: DeserializeOwned>(&self, operation: &str, body: &Value) -> Result<T, (GlueCause, String)> {
+    /// Repeats a throttled call, a read without a clear response, and once a call whose keys can be replaced.
+    async fn send_with_retries<T: DeserializeOwned>(
+        &self,
+        operation: &'static str,
+        body: &Value,
+    ) -> Result<T, GlueError> {
         let link = self.link.get_or_init(|| {
             let signer = AwsSigner::new("glue", self.config.region.as_deref(), &self.storage)?;
             let client = outgoing::client(&signer.authorities).build().map_err(|error| sentence(&error))?;
             Ok((client, signer))
         });
-        let (client, signer) = link.as_ref().map_err(|why| (GlueCause::Unusable, why.clone()))?;
-        let failed = |error: reqwest::Error| {
-            (
-                if error.is_connect() || error.is_builder() { GlueCause::NotSent } else { GlueCause::Unclear },
-                sentence(&error),
-            )
-        };
+        let (client, signer) = link.as_ref().map_err(|why| GlueError::new(operation, FailureCause::Rejected, why))?;
+        let mut retries = Retries::default();
+        let mut may_renew = true;
+        loop {
+            let error = match self.send(client, signer, operation, body).await {
+                Ok(answer) => return Ok(answer),
+                Err(error) => error,
+            };
+            let repeats = match error.cause {
+                FailureCause::Throttled => retries.back_off().await,
+                FailureCause::Credentials if std::mem::take(&mut may_renew) => {
+                    signer.renew().await.map_err(|error| GlueError::new(operation, error.cause, error.why))?
+                }
+                cause => cause.is_uncertain() && is_read(operation) && retries.back_off().await,
+            };
+            if !repeats {
+                return Err(error);
+            }
+        }
+    }
+
+    async fn send<T: DeserializeOwned>(
+        &self,
+        client: &reqwest::Client,
+        signer: &AwsSigner,
+        operation: &'static str,
+        body: &Value,
+    ) -> Result<T, GlueError> {
+        let unusable = |why: String| GlueError::new(operation, FailureCause::Rejected, why);
+        let failed =
+            |error: reqwest::Error| GlueError::new(operation, FailureCause::of_request(&error), sentence(&error));
         let request = client
             .post(self.config.endpoint.clone().unwrap_or_else(|| signer.endpoint()))
             .header("content-type", "application/x-amz-json-1.1")
             .header("x-amz-target", format!("AWSGlue.{operation}"))
             .body(body.to_string());
         let mut request = request.build().map_err(failed)?;
-        let secrets = signer.sign(&mut request).await.map_err(|why| (GlueCause::NotSent, why))?;
+        let secrets =
+            signer.sign(&mut request).await.map_err(|error| GlueError::new(operation, error.cause, error.why))?;
         let response = client.execute(request).await.map_err(failed)?;
         let status = response.status();
         let date = outgoing::date_of(&response);
-        let too_long = || (GlueCause::Unusable, format!("its response exceeds {} bytes", outgoing::MAX_ANSWER_BYTES));
+        let too_long = || unusable(format!("its response exceeds {} bytes", outgoing::MAX_ANSWER_BYTES));
         let body = outgoing::body_of(response).await.map_err(failed)?.ok_or_else(too_long)?;
         if status.is_success() {
             // AWS always sends a date, but an emulator may not.
             self.answered_at.store(date.unwrap_or_else(now_millis), Ordering::Relaxed);
             return serde_json::from_slice(if body.is_empty() { b"{}" } else { &body })
-                .map_err(|error| (GlueCause::Unusable, format!("its response cannot be read: {error}")));
+                .map_err(|error| unusable(format!("its response cannot be read: {error}")));
         }
-        let (cause, said) = refusal(status.as_u16(), &body);
-        Err((cause, format!("{status}: {}", shortened(&secrets.hide(&said), SHOWN_CHARS))))
+        Err(GlueError::of_response(operation, status, &secrets.hide(&String::from_utf8_lossy(&body))))
     }
 }
 
-/// Glue answers 400 to throttling and to its own faults too, so the exception's name decides.
-fn refusal(status: u16, body: &[u8]) -> (GlueCause, String) {
-    let error: Value = serde_json::from_slice(body).unwrap_or_default();
-    let name = error["__type"].as_str().and_then(|name| name.rsplit('#').next()).unwrap_or_default();
-    let message = error["Message"].as_str().or(error["message"].as_str());
-    let said = message.map_or_else(|| String::from_utf8_lossy(body).into_owned(), |text| format!("{name}: {text}"));
-    let cause = match (name, status) {
-        ("ThrottlingException", _) | (_, 429) => GlueCause::Throttled,
-        ("InternalServiceException" | "OperationTimeoutException", _) | (_, 408 | 500..) => GlueCause::Unclear,
-        _ => GlueCause::Refused(name.to_owned()),
-    };
-    (cause, said)
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_start_of_a_message_names_lake_formation() {
+        let advice = |message: &str| {
+            let body = serde_json::json!({"__type": ACCESS_DENIED, "Message": message}).to_string();
+            Failure::from(GlueError::of_response("GetTable", StatusCode::BAD_REQUEST, &body)).problem.next
+        };
+        assert!(advice("Insufficient Lake Formation permission(s) on orders").contains("in Lake Formation"));
+        assert!(advice("me is not authorized on table/db/Lake Formation").contains("glue:GetTable"));
+    }
 }

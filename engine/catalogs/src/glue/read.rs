@@ -5,6 +5,7 @@ use std::sync::mpsc::sync_channel;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use skein_engine_storage::classify::FailureCause;
 use skein_model::data_plane::Failure;
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
@@ -12,7 +13,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::shown::shortened;
 
 use super::objects::{GluePartition, GlueTable};
-use super::{ACCESS_DENIED, Glue, GlueCause, GlueError, NOT_FOUND, SHOWN_CHARS};
+use super::{ACCESS_DENIED, Glue, GlueError, NOT_FOUND, SHOWN_CHARS};
 use crate::metastore::Partition;
 
 /// Parts of a large table's partitions that are listed in parallel. Glue allows ten.
@@ -53,7 +54,7 @@ impl Glue {
             let goes_on = each(page.items);
             let Some(token) = page.next_token.filter(|token| goes_on && !token.is_empty()) else { return Ok(()) };
             if request["NextToken"] == token {
-                return Err(GlueError { operation, cause: GlueCause::Unusable, why: "it repeats a page".to_owned() });
+                return Err(GlueError::new(operation, FailureCause::Rejected, "it repeats a page"));
             }
             request["NextToken"] = token.into();
         }

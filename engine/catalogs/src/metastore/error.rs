@@ -2,8 +2,9 @@
 //!
 //! In: what was asked, what came. Out: [`MetastoreError`], and the failure that people get of it.
 
+use skein_engine_storage::classify::{FailureCause, RequestEffect, classify};
 use skein_engine_storage::kerberos::KerberosError;
-use skein_model::data_plane::{Failure, Service};
+use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 
@@ -90,48 +91,59 @@ impl MetastoreError {
     pub fn into_failure(self) -> Failure {
         let why = self.to_string();
         let problem = |code, what: &str, next: &str| Problem::new(code, what, why.clone(), next);
-        let failure = match &self {
-            Self::Kerberos(error) => Failure::transient(error.problem(Code::CatalogUnavailable)),
-            Self::Unreachable { .. } | Self::Broken { .. } => Failure::transient(problem(
+        let problem = match &self {
+            Self::Kerberos(error) => error.problem(Code::CatalogUnavailable),
+            Self::Unreachable { .. } | Self::Broken { .. } => problem(
                 Code::CatalogUnavailable,
                 "The metastore cannot be asked",
                 "Check that it runs at one of the connection's uris, and that authentication, qop, tls and caFile fit it; Skein retries automatically",
-            )),
+            ),
             // Mostly its database is away for a while.
-            Self::Told { .. } | Self::Failed { .. } => Failure::transient(problem(
+            Self::Told { .. } | Self::Failed { .. } => problem(
                 Code::CatalogUnavailable,
                 "The metastore refuses to answer",
                 "Look at the metastore's log; Skein retries automatically",
-            )),
-            Self::Locked { .. } => Failure::transient(problem(
+            ),
+            Self::Locked { .. } => problem(
                 Code::CatalogUnavailable,
                 "The table is locked",
                 "Skein removes the lock of a node that died after twice callSeconds. SHOW LOCKS names any other holder; Skein retries automatically",
-            )),
-            Self::NoWriteIds(_) => Failure::permanent(problem(
+            ),
+            Self::NoWriteIds(_) => problem(
                 Code::SourceUnreadable,
                 "The table is transactional, and the metastore does not tell which writes are committed",
                 "Connect to the Hive Metastore itself and not to a proxy, or mend what its log reports; then retry the migration",
-            )),
-            Self::Malformed { .. } => Failure::permanent(problem(
+            ),
+            Self::Malformed { .. } => problem(
                 Code::FrameInvalid,
                 "The metastore's answer cannot be read",
                 "Check that a Hive Metastore listens there and whether it wants Kerberos (authentication: kerberos), TLS (tls: true) or framed messages (framed: true)",
-            )),
-            Self::UnknownCall { .. } | Self::Declared => Failure::permanent(problem(
+            ),
+            Self::UnknownCall { .. } | Self::Declared => problem(
                 Code::SourceUnreadable,
                 "The metastore cannot describe the table",
                 "Check the metastore's version",
-            )),
+            ),
         };
-        if self.is_outage() { failure.outage_of(Service::Target) } else { failure }
+        classify(self.cause(), RequestEffect::Harmless, problem)
     }
 
-    /// Whether waiting is the only cure. An exception or a broken connection may be a fault of one table.
-    ///
-    /// The lock of a dead node stays for longer than a table's attempts last, so a held lock must not use them up.
+    /// An exception or a broken connection may be a fault of one table. The lock of a dead node stays for longer than a table's
+    /// attempts last, so a held lock must not use them up.
+    pub(crate) fn cause(&self) -> FailureCause {
+        match self {
+            Self::Unreachable { .. } | Self::Kerberos(_) | Self::Locked { .. } => FailureCause::Unavailable,
+            Self::Broken { .. } => FailureCause::Unclear,
+            Self::Told { .. } | Self::Failed { .. } => FailureCause::Passing,
+            Self::NoWriteIds(_) | Self::Malformed { .. } | Self::UnknownCall { .. } | Self::Declared => {
+                FailureCause::Rejected
+            }
+        }
+    }
+
+    /// Whether waiting is the only cure.
     pub(crate) fn is_outage(&self) -> bool {
-        matches!(self, Self::Unreachable { .. } | Self::Kerberos(_) | Self::Locked { .. })
+        self.cause() == FailureCause::Unavailable
     }
 }
 

@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::files::{IssuedKeys, KeyRequest};
 use skein_engine_storage::progress::ReadProgress;
 use skein_engine_storage::threads::lock;
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
@@ -43,8 +44,9 @@ pub fn serve(output: File, tell: fn(&str)) -> io::Result<()> {
     // Blocking decoders run on threads of the runtime, exactly as they would in the node.
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
     let (send, mut orders) = mpsc::channel(WAITING_ORDERS);
-    std::thread::Builder::new().name("orders".to_owned()).spawn(move || read_orders(&send, tell))?;
     let reports = Arc::new(Reports(Mutex::new(output)));
+    let keys = ask_node_for_keys(Arc::clone(&reports));
+    std::thread::Builder::new().name("orders".to_owned()).spawn(move || read_orders(&send, &keys, tell))?;
     let mut worker =
         Worker { engine: None, plan: None, prior: Arc::default(), folders: RunFolders::new(), meter: None, reports };
     runtime.block_on(async {
@@ -59,11 +61,27 @@ pub fn serve(output: File, tell: fn(&str)) -> io::Result<()> {
     })
 }
 
+type KeySender = std::sync::mpsc::Sender<Result<IssuedKeys, String>>;
+
+/// Makes this process ask the node for the keys of AWS profiles. Returns where the node's answers go.
+fn ask_node_for_keys(reports: Arc<Reports>) -> KeySender {
+    let (sender, answers) = std::sync::mpsc::channel();
+    let answers = Mutex::new(answers);
+    KeyRequest::send_with(move |request| {
+        // Only one request is open at a time, so that each gets its own answer.
+        let answers = lock(&answers);
+        reports.say(&Report::NeedsKeys(request)).map_err(|error| error.to_string())?;
+        answers.recv().unwrap_or_else(|error| Err(error.to_string()))
+    });
+    sender
+}
+
 /// Passes orders on; ends the process when there can be no more.
-fn read_orders(send: &mpsc::Sender<Order<'static>>, tell: fn(&str)) {
+fn read_orders(send: &mpsc::Sender<Order<'static>>, keys: &KeySender, tell: fn(&str)) {
     let mut stream = io::stdin().lock();
     let code = loop {
         match frame::read(&mut stream).and_then(|message| message.map(|message| frame::decode(&message)).transpose()) {
+            Ok(Some(Order::Keys(answer))) => keys.send(answer).expect("the receiver lives as long as the process"),
             Ok(Some(order)) => {
                 if send.blocking_send(order).is_err() {
                     // The worker's own end is under way.
@@ -156,6 +174,7 @@ impl Worker {
                 skein_engine_rows::batch_size::limit_rows(retry.rows);
                 Ok(())
             }
+            Order::Keys(_) => Err(io::Error::other("keys came without a request")),
             Order::Credentials { location, vended } => match &self.engine {
                 Some(engine) => engine.take_credentials(&location, vended),
                 None => Err(io::Error::other("credentials were told before the connections")),
@@ -241,6 +260,7 @@ impl Worker {
             | Order::Folders(_)
             | Order::Meter(_)
             | Order::Retry(_)
+            | Order::Keys(_)
             | Order::Credentials { .. } => Err(untold("what to do")),
         }
     }

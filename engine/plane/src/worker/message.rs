@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 use skein_engine_batches::metrics::EngineMetrics;
-use skein_engine_storage::files::Vended;
+use skein_engine_storage::files::{IssuedKeys, KeyRequest, Vended};
 use skein_model::connection::Connections;
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::traffic::{Traffic, TrafficPlaces};
@@ -34,6 +34,8 @@ pub(crate) enum Order<'a> {
     Folders(Cow<'a, RunFolders>),
     /// What a catalog gave out for the folder of the table at `location`, for the batches that follow.
     Credentials { location: String, vended: Vended },
+    /// The answer to [`Report::NeedsKeys`]. It comes while the worker is busy with another order.
+    Keys(Result<IssuedKeys, String>),
     /// Count the traffic of the next order that is answered.
     Meter(Cow<'a, TrafficPlaces>),
     /// The next order has exhausted the memory of another worker. This one gets no order after it.
@@ -98,6 +100,8 @@ pub(crate) enum Report {
     Activity(Activity),
     /// The order's traffic. It comes before the answer, if there was any.
     Traffic(Traffic),
+    /// The worker waits for [`Order::Keys`].
+    NeedsKeys(KeyRequest),
     /// The order is done.
     Done(Box<Done>),
 }

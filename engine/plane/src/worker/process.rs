@@ -131,6 +131,10 @@ impl WorkerProcess {
                     self.reading[reader] = Some(path);
                 }
                 Report::Reading { .. } => {}
+                Report::NeedsKeys(request) => {
+                    self.send(&Order::Keys(request.answer().await)).await?;
+                    self.orders.flush().await?;
+                }
                 Report::Activity(activity) => mark.change(activity),
                 Report::Traffic(traffic) => {
                     if let Some(meter) = &meter {

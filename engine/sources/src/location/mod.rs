@@ -16,13 +16,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use places::Places;
-use skein_engine_storage::failure::is_outage;
+use skein_engine_storage::classify::{FailureCause, RequestEffect, classify};
+use skein_engine_storage::failure::{is_outage, of_io_problem};
 use skein_engine_storage::files::Archived;
-use skein_engine_storage::kerberos::KerberosError;
 use skein_engine_storage::places;
 use skein_engine_storage::refusal::StoreRefusal;
 use skein_model::connection::{HiveFiles, HiveMetastore, Relocation, is_object};
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, Service};
 use skein_model::note::SourceNote;
 use skein_model::problem::{Code, Problem, ProblemKind};
 
@@ -163,13 +163,11 @@ fn is_scheme(text: &str) -> bool {
 /// ([`failure`]).
 pub(super) fn unreadable(path: &Path, error: &io::Error) -> Problem {
     use io::ErrorKind::{InvalidInput, NotFound, PermissionDenied};
-    if let Some(kerberos) = KerberosError::inside(error) {
-        return kerberos.problem(Code::Io);
-    }
     let is_in_store = places::object(path).is_some();
     if is_outage(error) || is_in_store && !matches!(error.kind(), InvalidInput | NotFound | PermissionDenied) {
-        let next = StoreRefusal::advice_or(error, "Check that the store can be reached; Skein retries automatically");
-        return Problem::new(Code::Io, format!("{} cannot be read", path.display()), error.to_string(), next);
+        let next = "Check that the store can be reached; Skein retries automatically";
+        let problem = Problem::new(Code::Io, format!("{} cannot be read", path.display()), error.to_string(), next);
+        return of_io_problem(error, problem).problem;
     }
     let problem = Problem::new(
         Code::SourceUnreadable,
@@ -185,7 +183,10 @@ pub(super) const RESTORE: &str = "Restore the table's archived objects (aws s3ap
 
 /// The failure that a problem of a source is: what may pass is tried again.
 pub(super) fn failure(problem: Problem) -> Failure {
-    if problem.code == Code::Io { Failure::transient(problem) } else { Failure::permanent(problem) }
+    if problem.code != Code::Io {
+        return Failure::permanent(problem);
+    }
+    classify(FailureCause::of_problem(&problem), RequestEffect::Harmless, problem).within(Service::Source)
 }
 
 /// A problem with a location outside the roots.
@@ -268,6 +269,20 @@ mod tests {
             assert_eq!(class(place, kind), Class::Permanent);
         }
         assert_eq!(class(Path::new("/w/t"), io::ErrorKind::Other), Class::Permanent);
+    }
+
+    #[test]
+    fn throttling_and_refused_keys_reach_the_caller_of_an_inspection() {
+        for (cause, kind, unavailable) in [
+            (FailureCause::Throttled, ProblemKind::Throttled, Some(Service::Source)),
+            (FailureCause::Clock, ProblemKind::CredentialsRefused, None),
+        ] {
+            let error = io::Error::other(skein_engine_storage::classify::ServiceError { cause, why: "no".to_owned() });
+            let problems = vec![forbidden(Path::new("/x")), unreadable(Path::new("s3://bucket/w/t"), &error)];
+            let failure = crate::findings::whole(problems).unwrap_err();
+            assert_eq!(failure.problem.kind(), Some(kind));
+            assert_eq!((failure.class, failure.unavailable), (Class::Transient, unavailable));
+        }
     }
 
     #[test]

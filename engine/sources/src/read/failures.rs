@@ -6,10 +6,9 @@ use std::io;
 use std::path::Path;
 
 use skein_engine_formats::schema::decoding::DecodeFailure;
-use skein_engine_storage::failure::{NEEDS_LESS_MEMORY, is_outage};
+use skein_engine_storage::failure::{NEEDS_LESS_MEMORY, of_io_problem};
 use skein_engine_storage::files::{Archived, Opened};
 use skein_engine_storage::fingerprint::Identity;
-use skein_engine_storage::kerberos::KerberosError;
 use skein_engine_storage::places::{self, Places};
 use skein_engine_storage::refusal::StoreRefusal;
 use skein_model::data_plane::{Failure, Service};
@@ -70,9 +69,6 @@ fn changed(file: &SourceFile, why: &str, dataset: &TableName) -> Failure {
 }
 
 pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) -> Failure {
-    if let Some(kerberos) = KerberosError::inside(error) {
-        return Failure::transient(kerberos.problem(Code::Io).of(dataset)).outage_of(Service::Source);
-    }
     let what = format!("{} cannot be read", path.display());
     let is_refused = StoreRefusal::inside(error).is_some();
     match error.kind() {
@@ -97,9 +93,10 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
             Failure::permanent(Problem::new(Code::SourceUnreadable, what, error.to_string(), next).of(dataset))
         }
         _ => {
-            let next = StoreRefusal::advice_or(error, "Check the disk or the store; the batch is retried");
-            let failure = Failure::transient(Problem::new(Code::Io, what, error.to_string(), next).of(dataset));
-            if is_outage(error) { failure.outage_of(Service::Source) } else { failure }
+            let problem =
+                Problem::new(Code::Io, what, error.to_string(), "Check the disk or the store; the batch is retried");
+            let failure = of_io_problem(error, problem).within(Service::Source);
+            Failure { problem: failure.problem.of(dataset), ..failure }
         }
     }
 }

@@ -46,7 +46,7 @@ mod vended;
 mod writer;
 
 pub use crate::scheduler::side_by_side;
-pub use aws::AwsSigner;
+pub use aws::{AwsSigner, IssuedKeys, KeyRequest, no_credentials};
 pub use bookkeeping::{MetadataSource, try_side_by_side};
 pub use connector::NAMELESS_FOLDER;
 pub use deletion::{DRAFT_SUFFIX, Unpublished, metadata_try};

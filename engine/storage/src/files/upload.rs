@@ -172,10 +172,14 @@ async fn create(object: &Object, bytes: Bytes) -> object_store::Result<()> {
 
 /// Each attempt has its own file names, but a node that was restored from a backup can repeat an attempt.
 async fn check_absent(object: &Object) -> object_store::Result<()> {
-    match object.store.head(&object.key).await {
-        Ok(_) => Err(object_store::Error::AlreadyExists { path: object.location.clone(), source: "it exists".into() }),
+    let found = match object.store.head(&object.key).await {
         // Without the right to list, S3 denies the request for a missing object, and answers that for an existing one.
-        Err(object_store::Error::NotFound { .. } | object_store::Error::PermissionDenied { .. }) => Ok(()),
+        Err(object_store::Error::PermissionDenied { .. }) => return Ok(()),
+        found => found,
+    };
+    match object.explain(found).await {
+        Ok(_) => Err(object_store::Error::AlreadyExists { path: object.location.clone(), source: "it exists".into() }),
+        Err(object_store::Error::NotFound { .. }) => Ok(()),
         Err(error) => Err(error),
     }
 }

@@ -21,6 +21,7 @@ use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::secret::{Secret, Secrets};
 
+use super::connector::KeyName;
 use super::environment::Purpose;
 use super::objects::{ClientKey, Encryption, client};
 use super::store_errors::{generic, invalid};
@@ -275,6 +276,14 @@ impl Source {
         leases.1 = before;
     }
 
+    fn expire(&self, refused: &KeyName) {
+        if let Some(lease) = &mut lock(&self.leases).0
+            && KeyName::of(&lease.credential()) == *refused
+        {
+            lease.renew_at = SystemTime::UNIX_EPOCH;
+        }
+    }
+
     /// Whether nothing is held any more that a store would take.
     fn is_over(&self, now: SystemTime) -> bool {
         self.held().is_some_and(|lease| lease.ends_at < now)
@@ -297,6 +306,9 @@ impl CredentialProvider for Provider {
     type Credential = AwsCredential;
 
     async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
+        if let Some(refused) = KeyName::refused() {
+            self.0.expire(&refused);
+        }
         if let Some(lease) = self.0.held().filter(|lease| SystemTime::now() < lease.renew_at) {
             return Ok(lease.credential());
         }
@@ -355,6 +367,16 @@ mod tests {
     async fn credentials_are_kept_while_they_live_and_renewed_before_they_end() {
         assert_eq!(keys(Duration::from_secs(3_600)).await, ["key 0", "key 0"]);
         assert_eq!(keys(Duration::ZERO).await, ["key 0", "key 1"]);
+    }
+
+    #[tokio::test]
+    async fn refused_credentials_are_replaced_once() {
+        let provider: object_store::aws::AwsCredentialProvider = Arc::new(provider(Duration::from_secs(3_600)));
+        let refused = KeyName::of(&provider.get_credential().await.unwrap());
+        for _ in 0..2 {
+            assert!(refused.clone().replace(&provider).await.unwrap());
+            assert_eq!(provider.get_credential().await.unwrap().key_id, "key 1");
+        }
     }
 
     /// Gives credentials once, as catalogs do that want to see an empty folder.

@@ -11,7 +11,7 @@ use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::plan::pack::{Pack, equal_bins};
 use skein_model::problem::Code;
 
-use crate::batch::failures::changed;
+use crate::batch::failures::{changed, open_staged};
 use crate::batch::work::{Counters, Work};
 use crate::batch::write::FileNumbers;
 
@@ -79,8 +79,8 @@ fn join(
     let reading = work.files.reading(pieces.iter().map(|piece| WantedFile::whole(&piece.location, piece.bytes)));
     for piece in pieces {
         work.cancel.check()?;
-        let unreadable = |why: String| changed(work.plan(), &piece.location, &why);
-        let opened = reading.open(&piece.location).map_err(|error| unreadable(error.to_string()))?;
+        let opened = open_staged(&reading, work.plan(), &piece.location)?;
+        let unreadable = |why: String| opened.explain(changed(work.plan(), &piece.location, &why));
         let footer = footer_to_copy(&opened).map_err(|error| unreadable(error.to_string()))?;
         joined.append(&opened.for_range(0..piece.bytes), &footer).map_err(unwritten)?;
     }

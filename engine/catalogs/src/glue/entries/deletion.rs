@@ -6,6 +6,7 @@
 //! the mark expires.
 
 use serde_json::{Value, json};
+use skein_engine_storage::classify::FailureCause;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
@@ -14,7 +15,7 @@ use skein_model::shown;
 use super::names::WholeEntry;
 use super::{Archive, GlueEntries};
 use crate::glue::marks::DeletionMark;
-use crate::glue::{CONCURRENT, Glue, GlueCause, GlueError, GlueTable, NOT_FOUND, now_millis};
+use crate::glue::{CONCURRENT, Glue, GlueError, GlueTable, NOT_FOUND, now_millis};
 
 /// A try that has stalled for longer than this after making its mark sends nothing.
 pub(super) const SEND_WITHIN_MILLIS: u64 = 3 * 60_000;
@@ -71,9 +72,8 @@ impl Glue {
                 self.mark_and_delete(name, &entry)
             }
             _ => Err(GlueError {
-                operation: "DeleteTable",
-                cause: GlueCause::Refused(CONCURRENT.to_owned()),
-                why: format!("{name} was changed meanwhile"),
+                exception: CONCURRENT.to_owned(),
+                ..GlueError::new("DeleteTable", FailureCause::Passing, format!("{name} was changed meanwhile"))
             }),
         }
     }
@@ -88,10 +88,10 @@ impl Glue {
         }
         let error = if now_millis() > began + SEND_WITHIN_MILLIS {
             let why = format!("marking {name} for deletion took too long");
-            GlueError { operation: "DeleteTable", cause: GlueCause::NotSent, why }
+            GlueError::new("DeleteTable", FailureCause::Unavailable, why)
         } else {
             match self.delete(name) {
-                Err(error) if error.cause != GlueCause::Unclear => error,
+                Err(error) if !error.cause.is_uncertain() => error,
                 outcome => return outcome,
             }
         };

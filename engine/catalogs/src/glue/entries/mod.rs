@@ -16,13 +16,14 @@ mod unconfirmed;
 
 use serde_json::{Value, json};
 use skein_engine_storage::cancel::Cancel;
+use skein_engine_storage::classify::FailureCause;
 use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::{TableName, TableUuid};
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{BACKUP_SUFFIX, EntryChange, EntryRequest, SourceEntry, backup_name};
 
 use super::marks::{BackupMark, ParkedPointer};
-use super::{ACCESS_DENIED, ALREADY_EXISTS, Glue, GlueCause, GlueError, NOT_FOUND};
+use super::{ACCESS_DENIED, ALREADY_EXISTS, Glue, GlueError, NOT_FOUND};
 use names::{Names, PendingSwap, WholeEntry};
 use partitions::CopyInto;
 use unconfirmed::unconfirmed_batches;
@@ -290,10 +291,8 @@ enum Archive {
 
 impl Glue {
     fn whole_entry(&self, name: &TableName) -> Result<Option<WholeEntry>, GlueError> {
-        self.table_as::<Value>(name)?.map(WholeEntry::of).transpose().map_err(|error| GlueError {
-            operation: "GetTable",
-            cause: GlueCause::Unusable,
-            why: format!("the entry of {name} cannot be read: {error}"),
+        self.table_as::<Value>(name)?.map(WholeEntry::of).transpose().map_err(|error| {
+            GlueError::new("GetTable", FailureCause::Rejected, format!("the entry of {name} cannot be read: {error}"))
         })
     }
 
@@ -309,7 +308,7 @@ impl Glue {
         let Some(present) = present else { return self.call::<Value>("CreateTable", body).map(drop) };
         let Some(version) = &present.table.version_id else {
             let why = format!("the entry of {name} has no VersionId, so an update would be unsafe");
-            return Err(GlueError { operation: "GetTable", cause: GlueCause::Unusable, why });
+            return Err(GlueError::new("GetTable", FailureCause::Rejected, why));
         };
         body["VersionId"] = version.as_str().into();
         body["SkipArchive"] = (archive == Archive::Skip).into();

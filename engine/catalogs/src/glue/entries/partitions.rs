@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::GlueEntries;
 use super::names::{WholeEntry, input_of};
 use crate::glue::marks::{PartitionIndexes, PartitionWrite};
-use crate::glue::{ALREADY_EXISTS, FIRST_BACKOFF, MAX_BACKOFF, NOT_FOUND, SHOWN_CHARS};
+use crate::glue::{ALREADY_EXISTS, NOT_FOUND, SHOWN_CHARS};
 
 const PARTITION_INPUT: [&str; 5] = ["Values", "LastAccessTime", "StorageDescriptor", "Parameters", "LastAnalyzedTime"];
 const BATCH_DELETE: &str = "BatchDeletePartition";
@@ -25,6 +25,9 @@ const DELETIONS_PER_CALL: usize = 25;
 const MAX_COPY_PASSES: usize = 5;
 /// How long one try waits for Glue's work on indexes.
 const INDEX_WAIT: Duration = Duration::from_secs(300);
+/// The limits of the pause between two listings of the indexes.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
+const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// Glue's answer while it works on an index of the table.
 const INDEX_CONFLICT: &str = "ConflictException";
 
@@ -272,7 +275,7 @@ impl GlueEntries<'_> {
     ) -> Result<(), Failure> {
         let began = Instant::now();
         while !step(&self.indexes(source)?)? {
-            std::thread::sleep((began.elapsed() / 4).clamp(FIRST_BACKOFF, MAX_BACKOFF));
+            std::thread::sleep((began.elapsed() / 4).clamp(SHORTEST_PAUSE, LONGEST_PAUSE));
             self.cancel.check()?;
             if began.elapsed() > INDEX_WAIT {
                 return Err(self.unfinished("Glue is still building or deleting one of its partition indexes"));

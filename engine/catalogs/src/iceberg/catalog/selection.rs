@@ -37,6 +37,7 @@ pub fn source_tables(catalog: &dyn Catalog, scope: &DatabaseScope) -> Result<Vec
                 Err(failure)
                     if *scope == DatabaseScope::Readable
                         && failure.code() == Code::Io
+                        && failure.problem.kind() != Some(ProblemKind::CredentialsRefused)
                         && failure.unavailable.is_none() =>
                 {
                     found.push((table.name.clone(), Some(failure)));

@@ -48,6 +48,7 @@ pub struct Scan {
 #[derive(Debug)]
 struct Opened {
     location: String,
+    file: skein_engine_storage::files::Opened,
     reader: ParquetRecordBatchReader,
     /// For each column of the scan its position in the reader's batches.
     positions: Vec<Option<usize>>,
@@ -130,7 +131,7 @@ impl Scan {
         loop {
             if let Some(opened) = &mut self.current {
                 if let Some(batch) = opened.reader.next() {
-                    let batch = batch.map_err(|error| unreadable(&opened.location, &error))?;
+                    let batch = batch.map_err(|error| opened.file.explain(unreadable(&opened.location, &error)))?;
                     return arrange(&self.schema, opened, &batch)
                         .map(Some)
                         .map_err(|error| unreadable(&opened.location, &error));
@@ -177,7 +178,7 @@ impl Scan {
         let mut order: Vec<usize> = roots.iter().flatten().copied().collect();
         order.sort_unstable();
         let positions = roots.iter().map(|root| root.and_then(|root| order.binary_search(&root).ok())).collect();
-        Ok(Opened { location, reader, positions, constants })
+        Ok(Opened { location, file, reader, positions, constants })
     }
 }
 

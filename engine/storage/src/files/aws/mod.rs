@@ -11,12 +11,14 @@ use skein_model::connection::{StorageOptions, is_region};
 use skein_model::secret::{Secret, Secrets};
 use skein_trust::Authorities;
 
-use super::connector::{BucketRegion, Connector, configured};
+use super::connector::{BucketRegion, Connector, KeyName, configured};
 use super::environment::profile::ProfileKeys;
 use super::environment::{CHECKSUM, Cloud, Purpose, STS_ENDPOINT, StoreSettings};
 use super::store_errors::generic;
-use crate::failure::sentence;
+use crate::classify::{FailureCause, ServiceError};
+use crate::failure::{cause_of, sentence};
 use temporary::KeyIssuer;
+pub use temporary::{IssuedKeys, KeyRequest};
 
 mod temporary;
 
@@ -54,9 +56,9 @@ impl AwsSigner {
     }
 
     /// Adds the headers of Signature Version 4. Returns the secrets that a refusal may quote.
-    pub async fn sign(&self, request: &mut reqwest::Request) -> Result<Secrets, String> {
+    pub async fn sign(&self, request: &mut reqwest::Request) -> Result<Secrets, ServiceError> {
         let credential = self.credentials.get_credential().await;
-        let credential = credential.map_err(|error| format!("AWS gave no credentials: {}", sentence(&error)))?;
+        let credential = credential.map_err(|error| no_credentials("AWS", &error))?;
         check_fits_headers(&credential)?;
         let body = request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default();
         let mut signed = HttpRequest::new(body.to_vec().into());
@@ -68,6 +70,22 @@ impl AwsSigner {
         *request.headers_mut() = std::mem::take(signed.headers_mut());
         Ok(Secrets::new(credential.token.as_deref()))
     }
+
+    /// Replaces the present keys after a service has refused them. Returns whether there are other keys now.
+    pub async fn renew(&self) -> Result<bool, ServiceError> {
+        let failed = |error: object_store::Error| no_credentials("AWS", &error);
+        let held = self.credentials.get_credential().await.map_err(failed)?;
+        KeyName::of(&held).replace(&self.credentials).await.map_err(failed)
+    }
+}
+
+/// The error of a cloud's provider of credentials. It never concerns one table.
+pub fn no_credentials(cloud: &str, error: &object_store::Error) -> ServiceError {
+    let cause = match cause_of(error) {
+        FailureCause::Passing => FailureCause::Unavailable,
+        cause => cause,
+    };
+    ServiceError { cause, why: format!("{cloud} gave no credentials: {}", sentence(error)) }
 }
 
 /// The library's own error would not say which value is wrong.
@@ -139,7 +157,7 @@ pub(super) fn s3_builder(
 
 fn provider_of(keys: &ProfileKeys) -> object_store::Result<AwsCredentialProvider> {
     match keys {
-        ProfileKeys::Program(program) => Ok(KeyIssuer::Program(program.clone()).into_provider()),
+        ProfileKeys::Program(program) => Ok(temporary::of_program(program)),
         ProfileKeys::Stored { id, secret, token } => {
             let credential = AwsCredential {
                 key_id: id.clone(),

@@ -1,32 +1,72 @@
-//! Temporary AWS keys from STS, a container's endpoint or a program, renewed before they expire.
+//! Temporary AWS keys from STS, a container's endpoint or a program, renewed before they expire and when they are refused.
+//!
+//! A program may be slow or ask for a second factor. So only the node's own process runs it, and its workers ask the node.
 
+use std::collections::BTreeMap;
 use std::process::Stdio;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
 use object_store::CredentialProvider;
 use object_store::aws::{AwsCredential, AwsCredentialProvider};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use skein_model::secret::Secret;
 use skein_trust::Authorities;
 use tokio::process::Command;
 use tokio::sync::Mutex;
 
 use super::{AwsSigner, check_fits_headers};
-use crate::failure::sentence;
+use crate::classify::{FailureCause, ServiceError};
+use crate::failure::{cause_of, sentence};
+use crate::files::connector::KeyName;
+use crate::files::environment::key_program;
 use crate::files::environment::profile::{AwsRole, KeyProgram};
 use crate::files::store_errors::generic;
 use crate::outgoing;
 use crate::refusal::RefusalReason;
+use crate::threads::lock;
 
 /// The longest session that a role may get from another role. Keys without an expiry are kept as long.
 const SESSION: Duration = Duration::from_secs(3_600);
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(60);
 /// Characters of a program's standard error that an error quotes.
 const QUOTED_CHARACTERS: usize = 400;
+/// An issuer that has repeated refused keys is not asked again for so long, however many requests fail meanwhile.
+const ASK_AGAIN: Duration = Duration::from_secs(5);
 
 type IssuerError = Box<dyn std::error::Error + Send + Sync>;
+type AskNode = Box<dyn Fn(KeyRequest) -> Result<IssuedKeys, String> + Send + Sync>;
+
+/// The keys of programs by their profiles. All clients of the process share them.
+static PROGRAMS: std::sync::Mutex<BTreeMap<String, Arc<RenewedKeys>>> = std::sync::Mutex::new(BTreeMap::new());
+/// Set only in a worker.
+static NODE: OnceLock<AskNode> = OnceLock::new();
+
+/// A worker's request for the keys that a profile's program prints. It cannot name a command.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct KeyRequest {
+    profile: String,
+    refused: Option<KeyName>,
+}
+
+impl KeyRequest {
+    /// Makes this process a worker, which calls `ask` instead of running programs. `ask` may block.
+    pub fn send_with(ask: impl Fn(Self) -> Result<IssuedKeys, String> + Send + Sync + 'static) {
+        NODE.get_or_init(|| Box::new(ask));
+    }
+
+    /// The node's answer. The program runs only if the node's own keys are old or refused.
+    pub async fn answer(self) -> Result<IssuedKeys, String> {
+        let program = of_program(&key_program(&self.profile)?);
+        program.keys(self.refused).await.map_err(|error| error.to_string())
+    }
+}
+
+pub(super) fn of_program(program: &KeyProgram) -> Arc<RenewedKeys> {
+    let new = || Arc::new(RenewedKeys { issuer: KeyIssuer::Program(program.clone()), held: Mutex::default() });
+    Arc::clone(lock(&PROGRAMS).entry(program.profile().to_owned()).or_insert_with(new))
+}
 
 #[derive(Debug)]
 pub(super) enum KeyIssuer {
@@ -35,17 +75,26 @@ pub(super) enum KeyIssuer {
     Program(KeyProgram),
 }
 
-#[derive(Debug)]
-struct IssuedKeys {
-    credential: Arc<AwsCredential>,
+/// Temporary keys, and when to renew them.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct IssuedKeys {
+    name: KeyName,
+    secret_key: Secret,
     /// By the wall clock, which goes on while a laptop sleeps.
     renew_at: SystemTime,
+    /// A refusal before this time does not renew them.
+    keep_until: SystemTime,
 }
 
 impl IssuedKeys {
     fn new(credential: AwsCredential, now: SystemTime, lifetime: Duration) -> Result<Self, String> {
         check_fits_headers(&credential)?;
-        Ok(Self { credential: Arc::new(credential), renew_at: now + lifetime * 3 / 4 })
+        Ok(Self {
+            name: KeyName::of(&credential),
+            secret_key: Secret::new(credential.secret_key),
+            renew_at: now + lifetime * 3 / 4,
+            keep_until: UNIX_EPOCH,
+        })
     }
 }
 
@@ -54,16 +103,25 @@ impl KeyIssuer {
         Arc::new(RenewedKeys { issuer: self, held: Mutex::default() })
     }
 
-    async fn issue(&self) -> Result<IssuedKeys, IssuerError> {
+    async fn issue(&self, refused: Option<KeyName>) -> Result<IssuedKeys, IssuerError> {
         let issued = match self {
             Self::Sts { role, signer, endpoint } => {
-                IssuedKeys::new(assume(role, signer, endpoint).await?, SystemTime::now(), SESSION)
+                let mut assumed = assume(role, signer, endpoint).await;
+                let is_refused = assumed.as_ref().is_err_and(|error| cause_of(&**error) == FailureCause::Credentials);
+                if is_refused && signer.renew().await? {
+                    assumed = assume(role, signer, endpoint).await;
+                }
+                IssuedKeys::new(assumed?, SystemTime::now(), SESSION)
             }
             Self::Container { uri, token, authorities } => {
                 let issued = ask_container(uri, token.as_ref(), authorities).await;
                 issued.map_err(|why| format!("the container's credentials endpoint gave no keys: {why}"))
             }
             Self::Program(program) => {
+                if let Some(ask_node) = NODE.get() {
+                    let request = KeyRequest { profile: program.profile().to_owned(), refused };
+                    return Ok(tokio::task::spawn_blocking(move || ask_node(request)).await??);
+                }
                 let issued = run(program).await.and_then(|printed| printed_keys(&printed, SystemTime::now()));
                 issued.map_err(|why| program.failure(&why))
             }
@@ -73,9 +131,28 @@ impl KeyIssuer {
 }
 
 #[derive(Debug)]
-struct RenewedKeys {
+pub(super) struct RenewedKeys {
     issuer: KeyIssuer,
     held: Mutex<Option<IssuedKeys>>,
+}
+
+impl RenewedKeys {
+    async fn keys(&self, refused: Option<KeyName>) -> Result<IssuedKeys, IssuerError> {
+        let mut held = self.held.lock().await;
+        let is_refused = |keys: &IssuedKeys| refused.as_ref() == Some(&keys.name);
+        let now = SystemTime::now();
+        if let Some(keys) = &*held
+            && now < keys.renew_at
+            && (!is_refused(keys) || now < keys.keep_until)
+        {
+            return Ok(keys.clone());
+        }
+        let mut keys = self.issuer.issue(refused.clone()).await?;
+        if is_refused(&keys) {
+            keys.keep_until = SystemTime::now() + ASK_AGAIN;
+        }
+        Ok(held.insert(keys).clone())
+    }
 }
 
 #[async_trait]
@@ -83,12 +160,12 @@ impl CredentialProvider for RenewedKeys {
     type Credential = AwsCredential;
 
     async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
-        let mut held = self.held.lock().await;
-        if let Some(keys) = held.as_ref().filter(|keys| SystemTime::now() < keys.renew_at) {
-            return Ok(Arc::clone(&keys.credential));
-        }
-        let keys = self.issuer.issue().await.map_err(|why| generic("credentials", why))?;
-        Ok(Arc::clone(&held.insert(keys).credential))
+        let keys = self.keys(KeyName::refused()).await.map_err(|why| generic("credentials", why))?;
+        Ok(Arc::new(AwsCredential {
+            key_id: keys.name.id,
+            secret_key: keys.secret_key.expose().to_owned(),
+            token: keys.name.token.map(|token| token.expose().to_owned()),
+        }))
     }
 }
 
@@ -106,7 +183,8 @@ async fn assume(role: &AwsRole, signer: &AwsSigner, endpoint: &str) -> Result<Aw
     let failed = |error: reqwest::Error| about_role(sentence(&error));
     let client = outgoing::client(&signer.authorities).build().map_err(failed)?;
     let mut request = client.post(endpoint).form(&form).build().map_err(failed)?;
-    let secrets = signer.sign(&mut request).await.map_err(about_role)?;
+    let signed = signer.sign(&mut request).await;
+    let secrets = signed.map_err(|error| ServiceError { cause: error.cause, why: about_role(error.why) })?;
     let response = client.execute(request).await.map_err(failed)?;
     let status = response.status();
     let body = outgoing::body_of(response).await.map_err(failed)?.unwrap_or_default();
@@ -119,11 +197,16 @@ async fn assume(role: &AwsRole, signer: &AwsSigner, endpoint: &str) -> Result<Aw
         _ => {
             let why =
                 about_role(secrets.hide(&format!("STS answered {status}: {}", field("Message").unwrap_or_default())));
-            if status != reqwest::StatusCode::FORBIDDEN {
-                return Err(why.into());
-            }
+            let cause = match FailureCause::of_http(status.as_u16(), &field("Code").unwrap_or_default()) {
+                // The role is the connection's identity.
+                FailureCause::Rejected if status == reqwest::StatusCode::FORBIDDEN => FailureCause::Credentials,
+                cause => cause,
+            };
             let settings = "aws_assume_role_arn or a profile's role, which needs sts:AssumeRole";
-            Err(RefusalReason::Credentials { settings }.with(why).into())
+            match RefusalReason::of(cause, settings) {
+                Some(reason) => Err(reason.with(why).into()),
+                None => Err(why.into()),
+            }
         }
     }
 }
@@ -242,6 +325,29 @@ mod tests {
         let keys = store.credentials().get_credential().await.unwrap();
         assert_eq!((keys.key_id.as_str(), keys.token.as_deref()), ("a", Some("c")));
         assert!(endpoint.join().unwrap().contains(&"authorization: pass".to_owned()));
+    }
+
+    /// The keys of a program that notes each of its runs in `runs`, and prints `token` as the shell expands it.
+    fn program(profile: &str, runs: &std::path::Path, token: &str) -> AwsCredentialProvider {
+        let keys = r#"{"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "b", "SessionToken": "%s"}"#;
+        let command = Secret::new(format!("echo >> '{}'; printf '{keys}' {token}", runs.display()));
+        of_program(&KeyProgram::CredentialProcess { profile: profile.to_owned(), command })
+    }
+
+    #[tokio::test]
+    async fn a_program_runs_once_for_all_clients_and_once_more_for_all_refusals() {
+        for (profile, token, is_replaced) in [("changing", "$$", true), ("repeating", "same", false)] {
+            let runs = tempfile::NamedTempFile::new().unwrap();
+            let count = || std::fs::read(runs.path()).unwrap().len();
+            let clients = [program(profile, runs.path(), token), program(profile, runs.path(), token)];
+            let first = clients[0].get_credential().await.unwrap();
+            assert_eq!(clients[1].get_credential().await.unwrap(), first);
+            assert_eq!(count(), 1);
+            for client in &clients {
+                assert_eq!(KeyName::of(&first).replace(client).await.unwrap(), is_replaced);
+            }
+            assert_eq!(count(), 2);
+        }
     }
 
     #[test]

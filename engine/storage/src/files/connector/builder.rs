@@ -1,12 +1,11 @@
 //! The settings that the builders of all stores get alike.
 
-use std::time::Duration;
-
 use object_store::RetryConfig;
 
-/// How long a request is tried again by the client itself; the control plane tries again later anyway.
-const RETRY_FOR: Duration = Duration::from_secs(45);
-/// Tries within that time.
+use crate::outgoing::RETRY_FOR;
+
+/// The library retries broken connections and server errors so often, which takes a few seconds. A longer outage is found by the
+/// probe and waited for without holding a slot. Throttling never reaches the library.
 const RETRIES: usize = 8;
 
 /// Gives a builder of any store its root and its [`StoreSettings`].

@@ -1,5 +1,6 @@
 //! The HTTP client of object stores. Unlike the library's, its timeout measures stalls and not whole requests, redirects stay with
-//! the store, and a store cannot have a link-local address. It also finds a bucket's region, and gives refusals their types.
+//! the store, and a store cannot have a link-local address. It also finds a bucket's region, gives refusals their types,
+//! slows down when the store throttles, and replaces refused keys.
 
 use std::io;
 use std::net::SocketAddr;
@@ -21,14 +22,17 @@ use skein_trust::Authorities;
 use super::environment::identity::host_of;
 use super::environment::{Cloud, StoreSettings};
 use super::store_errors::generic;
-use crate::outgoing::meant;
+use crate::classify::FailureCause;
+use crate::failure::cause_of;
+use crate::outgoing::{Retries, meant};
 use crate::refusal::RefusalReason;
 pub(super) use builder::{configured, retries};
 pub(super) use empty_names::EMPTY_NAME;
 pub use empty_names::NAMELESS_FOLDER;
-pub(super) use refusals::denied_s3_head;
 use refusals::{Operation, without_retry};
 pub(super) use region::BucketRegion;
+pub(super) use renewal::KeyName;
+use window::RequestWindow;
 
 mod billing;
 mod blob_batch;
@@ -37,8 +41,10 @@ mod empty_names;
 mod progress;
 mod refusals;
 mod region;
+mod renewal;
 #[cfg(test)]
 mod tests;
+mod window;
 
 /// A longer `timeout` is as good as none, and would not fit a socket's option.
 const MAX_TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
@@ -119,6 +125,7 @@ impl HttpConnector for Connector {
             region: self.region.clone(),
             allows_http: is(ClientConfigKey::AllowHttp),
             timeout,
+            window: RequestWindow::new(),
         }))
     }
 }
@@ -133,6 +140,7 @@ struct StoreClient {
     allows_http: bool,
     /// How long a request may go without progress.
     timeout: Duration,
+    window: RequestWindow,
 }
 
 #[async_trait]
@@ -156,13 +164,9 @@ impl HttpService for StoreClient {
             // Otherwise Google decompresses an object that has this encoding, and ignores the range.
             request.headers_mut().insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip"));
         }
-        let response = match (&self.region, blob_batch::only_delete(&request)) {
-            (Some(region), _) => region.send(self, request).await?,
-            (None, Some(delete)) => blob_batch::send(self, request, delete).await?,
-            (None, None) => self.send(request).await?,
-        };
+        let response = self.send_with_retries(request, operation).await?;
         if !response.status().is_success() {
-            return refusals::unless_refused(&self.root, operation, response).await;
+            return Ok(response);
         }
         if may_transcode {
             refusals::check_encoding(&response, has_range)?;
@@ -172,6 +176,47 @@ impl HttpService for StoreClient {
 }
 
 impl StoreClient {
+    /// Repeats a request while the store throttles it, and once with other keys if its keys are refused.
+    async fn send_with_retries(
+        &self,
+        mut request: HttpRequest,
+        operation: Operation,
+    ) -> Result<HttpResponse, HttpError> {
+        let mut retries = Retries::default();
+        let mut signer = self.region.as_ref();
+        loop {
+            let slot = self.window.enter().await;
+            let outcome = self.exchange(request.clone(), operation).await;
+            let cause = outcome.as_ref().err().map(|error| cause_of(error));
+            let repeats = if cause == Some(FailureCause::Throttled) {
+                self.window.throttled(slot).await && retries.back_off().await
+            } else if cause == Some(FailureCause::Credentials)
+                && let Some(signer) = signer.take()
+            {
+                signer.sign_with_other_keys(&mut request).await?
+            } else {
+                self.window.accepted();
+                false
+            };
+            if !repeats {
+                return outcome;
+            }
+        }
+    }
+
+    /// Sends a request in the form that the store needs. A refusal becomes an error.
+    async fn exchange(&self, request: HttpRequest, operation: Operation) -> Result<HttpResponse, HttpError> {
+        let response = match (&self.region, blob_batch::only_delete(&request)) {
+            (Some(region), _) => region.send(self, request).await?,
+            (None, Some(delete)) => blob_batch::send(self, request, delete).await?,
+            (None, None) => self.send(request).await?,
+        };
+        if response.status().is_success() {
+            return Ok(response);
+        }
+        refusals::unless_refused(&self.root, operation, response).await
+    }
+
     /// Sends one request as it is.
     async fn send(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         progress::send(&self.client, &self.root, request, self.timeout).await.map_err(refusals::of_transport)

@@ -1,33 +1,24 @@
-//! Tells a wrong setting or a missing right from other failures, by the status and the error code of a response. An unknown code is
-//! never a refusal, because some stores also report a full quota or throttling with the status 400 or 403.
+//! Gives a store's response its refusal, by the status and the error code. An unknown code is never a refusal, because some stores
+//! also report a full quota with the status 400 or 403.
 
 use std::error::Error;
 
+use bytes::Bytes;
 use hyper::header::CONTENT_TYPE;
 use hyper::{Method, StatusCode};
 use object_store::client::{HttpError, HttpErrorKind, HttpRequest, HttpResponse};
 
-use super::{buffered, error_field, header};
+use super::{error_field, header};
+use crate::classify::FailureCause;
 use crate::failure::sentence;
 use crate::files::environment::Cloud;
 use crate::files::store_errors::Archived;
-use crate::refusal::{RefusalReason, StoreRefusal, cause_in};
+use crate::refusal::{RefusalReason, cause_in};
 
 const ARCHIVED: &[&str] = &["InvalidObjectState", "BlobArchived"];
 const NO_BUCKET: &[&str] = &["NoSuchBucket", "InvalidBucketName", "ContainerNotFound", "FilesystemNotFound"];
 const WRONG_REGION: &[&str] =
     &["AuthorizationHeaderMalformed", "IllegalLocationConstraintException", "InvalidRegion", "InvalidRegionName"];
-const WRONG_CREDENTIALS: &[&str] = &[
-    "InvalidAccessKeyId",
-    "SignatureDoesNotMatch",
-    "InvalidToken",
-    "ExpiredToken",
-    "InvalidIdentityToken",
-    "InvalidSecurity",
-    "AuthenticationFailed",
-    "InvalidAuthenticationInfo",
-    "KeyBasedAuthenticationNotPermitted",
-];
 const DENIED: &[&str] = &[
     "AccessDenied",
     "AllAccessDisabled",
@@ -78,12 +69,11 @@ impl Operation {
     /// S3 has one code for a denied object and a denied key of KMS. Its own message, which is quoted, tells which it is.
     fn denied(self, cloud: Cloud) -> RefusalReason {
         let right = match (cloud, self) {
-            (_, Self::LogIn) => return wrong_credentials(cloud),
+            (_, Self::LogIn) => return RefusalReason::Credentials { settings: credential_settings(cloud) },
             (Cloud::Aws, Self::List) => "s3:ListBucket",
-            (Cloud::Aws, Self::Read) => {
+            (Cloud::Aws, Self::Read | Self::Head) => {
                 "s3:GetObject, kms:Decrypt with SSE-KMS, and s3:ListBucket if the object is missing"
             }
-            (Cloud::Aws, Self::Head) => "s3:GetObject, and s3:ListBucket if the object is missing",
             (Cloud::Aws, Self::Write) => "s3:PutObject, and kms:GenerateDataKey with SSE-KMS",
             (Cloud::Aws, Self::WriteInParts) => "s3:PutObject, and kms:GenerateDataKey and kms:Decrypt with SSE-KMS",
             (Cloud::Aws, Self::Delete) => "s3:DeleteObject",
@@ -99,17 +89,16 @@ impl Operation {
                 "the role Storage Blob Data Contributor, and access through the account's firewall"
             }
         };
-        RefusalReason::Denied { right }
+        RefusalReason::Denied { right, is_s3: cloud == Cloud::Aws }
     }
 }
 
-fn wrong_credentials(cloud: Cloud) -> RefusalReason {
-    let settings = match cloud {
+fn credential_settings(cloud: Cloud) -> &'static str {
+    match cloud {
         Cloud::Aws => "aws_access_key_id, aws_secret_access_key and aws_session_token",
         Cloud::Azure => "azure_storage_account_key, azure_storage_sas_key or azure_client_secret",
         Cloud::Google => "google_service_account",
-    };
-    RefusalReason::Credentials { settings }
+    }
 }
 
 fn unusable_key(cloud: Cloud) -> RefusalReason {
@@ -122,30 +111,29 @@ fn unusable_key(cloud: Cloud) -> RefusalReason {
 
 fn reason_of(root: &str, operation: Operation, status: StatusCode, code: Option<&str>) -> Option<RefusalReason> {
     let cloud = Cloud::of_root(root);
+    let cause = FailureCause::of_http(status.as_u16(), code.unwrap_or_default());
+    if let Some(reason) = RefusalReason::of(cause, credential_settings(cloud)) {
+        return Some(reason);
+    }
     let is_write = matches!(operation, Operation::Write | Operation::WriteInParts);
     Some(match (status.as_u16(), code) {
         (501, _) if cloud == Cloud::Aws && is_write => RefusalReason::Unsupported,
-        (408 | 429 | 500.., _) => return None,
+        // The response to a HEAD request has no body for the code SlowDown.
+        (503, None) if operation == Operation::Head => RefusalReason::Throttled,
+        (408 | 500.., _) => return None,
         (301, _) => RefusalReason::Endpoint,
-        (401, _) => wrong_credentials(cloud),
         // OAuth answers in JSON, and has no passing error with this status.
-        (400, None) if operation == Operation::LogIn => wrong_credentials(cloud),
-        // S3 answers so for a missing key without the right to list. Uploads expect the library's own error for that.
+        (400, None) if operation == Operation::LogIn => operation.denied(cloud),
+        // S3 answers so for a missing key without the right to list. `Object::explain` finds the reason.
         (403, None) if cloud == Cloud::Aws && operation == Operation::Head => return None,
         (403, None) => operation.denied(cloud),
         (_, Some(code)) if DENIED.contains(&code) => operation.denied(cloud),
-        (_, Some(code)) if WRONG_CREDENTIALS.contains(&code) => wrong_credentials(cloud),
         (_, Some(code)) if WRONG_REGION.contains(&code) => RefusalReason::Endpoint,
         (_, Some(code)) if NO_BUCKET.contains(&code) => RefusalReason::NoBucket(root.to_owned()),
         (_, Some(code)) if UNUSABLE_KEY.contains(&code) => unusable_key(cloud),
         (403, Some(_)) if operation == Operation::Head => operation.denied(cloud),
         _ => return None,
     })
-}
-
-/// The refusal of a HEAD request by S3, which has no body to give a reason in.
-pub(in crate::files) fn denied_s3_head() -> StoreRefusal {
-    Operation::Head.denied(Cloud::Aws).with("403 Forbidden, which can also mean that the keys are wrong")
 }
 
 pub(super) fn without_retry(error: impl Error + Send + Sync + 'static) -> HttpError {
@@ -159,11 +147,13 @@ pub(super) async fn unless_refused(
     response: HttpResponse,
 ) -> Result<HttpResponse, HttpError> {
     let status = response.status();
-    // The library retries these even if their bodies are cut.
-    if status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED {
-        return Ok(response);
-    }
-    let (response, body) = buffered(response).await?;
+    let (head, body) = response.into_parts();
+    let body = match body.bytes().await {
+        // The library retries these even if their bodies are cut.
+        Err(_) if status.is_server_error() => Bytes::new(),
+        body => body?,
+    };
+    let response = HttpResponse::from_parts(head, body.clone().into());
     let code = header(&response, "x-ms-error-code").map(str::to_owned).or_else(|| error_field(&body, "Code"));
     if code.as_deref().is_some_and(|code| ARCHIVED.contains(&code)) {
         return Err(without_retry(Archived));
@@ -239,11 +229,22 @@ mod tests {
     }
 
     #[test]
-    fn throttling_a_full_store_and_a_missing_key_are_no_refusals() {
+    fn throttling_is_known_by_its_code_or_status() {
+        for (request, status, code) in [
+            ("PUT /b/k", 503, Some("SlowDown")),
+            ("HEAD /b/k", 503, None),
+            ("GET /b/k", 429, None),
+            ("GET /b/k", 400, Some("KMS.ThrottlingException")),
+        ] {
+            assert_eq!(reason("s3://b", request, status, code), Some(RefusalReason::Throttled), "{status} {code:?}");
+        }
+    }
+
+    #[test]
+    fn a_failing_store_a_full_one_and_a_missing_key_are_no_refusals() {
         for (status, code) in [
-            (503, Some("SlowDown")),
-            (429, None),
-            (400, Some("KMS.ThrottlingException")),
+            (500, Some("InternalError")),
+            (503, None),
             (400, Some("RequestTimeout")),
             (403, Some("QuotaExceeded")),
             (404, Some("NoSuchKey")),

@@ -12,6 +12,7 @@ use object_store::client::{HttpError, HttpErrorKind, HttpRequest, HttpRequestBod
 use skein_model::connection::is_region;
 
 use super::refusals::without_retry;
+use super::renewal::{KeyName, SESSION_TOKEN};
 use super::{StoreClient, buffered, error_field, header};
 use crate::files::environment::StoreSettings;
 use crate::refusal::RefusalReason;
@@ -126,14 +127,28 @@ impl BucketRegion {
         if let Some(rest) = request.uri().to_string().strip_prefix(&self.address.url(&self.configured)) {
             *request.uri_mut() = (self.address.url(region) + rest).parse().map_err(without_retry)?;
         }
-        if request.headers_mut().remove(AUTHORIZATION).is_some() {
-            request.headers_mut().remove("x-amz-security-token");
-            let credential = self.credentials.get_credential().await.map_err(without_retry)?;
-            let digest = payload_digest(&request);
-            let authorizer = AwsAuthorizer::new(&credential, "s3", region).with_sign_payload(digest.is_some());
-            authorizer.try_authorize(&mut request, digest.as_deref()).map_err(without_retry)?;
-        }
+        self.sign_again(&mut request, region).await?;
         Ok(request)
+    }
+
+    /// Signs a request whose keys were refused. Returns false if there are no other keys.
+    pub(super) async fn sign_with_other_keys(&self, request: &mut HttpRequest) -> Result<bool, HttpError> {
+        let Some(refused) = KeyName::in_headers(request.headers()) else { return Ok(false) };
+        let is_replaced = refused.replace(&self.credentials).await.map_err(without_retry)?;
+        self.sign_again(request, &self.configured).await?;
+        Ok(is_replaced)
+    }
+
+    /// An unsigned request stays unsigned.
+    async fn sign_again(&self, request: &mut HttpRequest, region: &str) -> Result<(), HttpError> {
+        if request.headers_mut().remove(AUTHORIZATION).is_some() {
+            request.headers_mut().remove(SESSION_TOKEN);
+            let credential = self.credentials.get_credential().await.map_err(without_retry)?;
+            let digest = payload_digest(request);
+            let authorizer = AwsAuthorizer::new(&credential, "s3", region).with_sign_payload(digest.is_some());
+            authorizer.try_authorize(request, digest.as_deref()).map_err(without_retry)?;
+        }
+        Ok(())
     }
 }
 

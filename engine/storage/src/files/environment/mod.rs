@@ -14,7 +14,7 @@ use skein_trust::Authorities;
 use super::store_errors::generic;
 pub use check::{CredentialsFault, check_credentials};
 use identity::{CONTAINER_ROLE, CONTAINER_TOKEN, UNSIGNED};
-use profile::{AwsProfiles, AwsRole, ProfileIdentity};
+use profile::{AwsProfiles, AwsRole, KeyProgram, ProfileIdentity, ProfileKeys};
 
 mod check;
 pub(super) mod identity;
@@ -156,6 +156,14 @@ pub(super) struct StoreSettings {
     pub(super) profile: Option<ProfileIdentity>,
     /// The hosts of the platform's service that gives out the credentials, if there is one.
     pub(super) identity_hosts: Vec<String>,
+}
+
+/// The program that prints the keys of an AWS profile.
+pub(super) fn key_program(profile: &str) -> Result<KeyProgram, String> {
+    match ProcessEnvironment::here().aws_profiles(Some(profile))?.keys(profile)? {
+        Some(ProfileKeys::Program(program)) => Ok(program),
+        _ => Err(format!("the AWS profile {profile} has changed; restart the node")),
+    }
 }
 
 /// Says whom Glue is called as.

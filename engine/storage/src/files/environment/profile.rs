@@ -44,6 +44,11 @@ pub(crate) enum KeyProgram {
 }
 
 impl KeyProgram {
+    pub(crate) fn profile(&self) -> &str {
+        let (Self::CredentialProcess { profile, .. } | Self::AwsCli { profile }) = self;
+        profile
+    }
+
     /// The program and its arguments.
     pub(crate) fn words(&self) -> Vec<&str> {
         match self {
@@ -132,7 +137,7 @@ impl AwsProfiles {
         Some((role, self.get(profile, "source_profile")?))
     }
 
-    fn keys(&self, profile: &str) -> Result<Option<ProfileKeys>, String> {
+    pub(super) fn keys(&self, profile: &str) -> Result<Option<ProfileKeys>, String> {
         let has = |setting: &str| self.get(profile, setting).is_some();
         let signs_in = SIGN_INS.into_iter().any(has);
         if has("role_arn") && !signs_in && !ROLE_SOURCES.into_iter().any(has) {

@@ -4,7 +4,7 @@ use std::io;
 
 use object_store::RetryError;
 
-use crate::files::connector::{EMPTY_NAME, NAMELESS_FOLDER, denied_s3_head};
+use crate::files::connector::{EMPTY_NAME, NAMELESS_FOLDER};
 use crate::files::store_errors::{Archived, generic};
 use crate::refusal::{RefusalReason, StoreRefusal, cause_in};
 
@@ -34,10 +34,10 @@ pub(super) fn of_store(error: object_store::Error, hide: impl Fn(&str) -> String
     if Archived::caused(&error) {
         return io::Error::new(io::ErrorKind::PermissionDenied, Archived);
     }
-    if let Some(refusal) = refusal_of(&error) {
+    if let Some(refusal) = StoreRefusal::inside(&error) {
         let is_listing = matches!(error, object_store::Error::Generic { store: LISTING, .. });
         let kind = if is_listing { io::ErrorKind::Other } else { refusal.kind() };
-        return io::Error::new(kind, refusal.reason.with(hide(&refusal.detail)));
+        return io::Error::new(kind, refusal.reason.clone().with(hide(&refusal.detail)));
     }
     let kind = match &error {
         object_store::Error::NotImplemented { .. } => io::ErrorKind::Unsupported,
@@ -54,11 +54,13 @@ pub(super) fn of_store(error: object_store::Error, hide: impl Fn(&str) -> String
     if hidden == said { io::Error::new(kind, error) } else { io::Error::new(kind, hidden) }
 }
 
-fn refusal_of(error: &object_store::Error) -> Option<StoreRefusal> {
-    // The connector passes on only one denial without a body.
-    let has_no_body = cause_in::<RetryError>(error).and_then(RetryError::body) == Some("");
-    if has_no_body && matches!(error, object_store::Error::PermissionDenied { .. }) {
-        return Some(denied_s3_head());
-    }
-    StoreRefusal::inside(error).cloned()
+/// The status of the response that the library has failed on.
+pub(super) fn status_of(error: &object_store::Error) -> Option<u16> {
+    Some(cause_in::<RetryError>(error)?.status()?.as_u16())
+}
+
+/// Whether a request for the end of an object may have failed because of that range. An empty object has none, and some stores
+/// refuse or ignore such a range. The library's own objections have no public type, but only they come without a failed request.
+pub(in crate::files) fn may_be_of_range(error: &object_store::Error) -> bool {
+    cause_in::<RetryError>(error).is_none() || matches!(status_of(error), Some(400 | 416 | 501))
 }

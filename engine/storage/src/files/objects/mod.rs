@@ -32,6 +32,7 @@ mod tests;
 pub(super) use clients::client;
 pub use clients::google_tokens;
 pub use encryption::{Encryption, EncryptionSource};
+pub(super) use errors::may_be_of_range;
 
 /// Clients that are kept before those that encrypt are dropped. A catalog may have a key for each table.
 const MAX_CLIENTS: usize = 256;
@@ -78,6 +79,18 @@ pub(super) struct Object {
 impl Object {
     pub(super) async fn get(&self, options: GetOptions) -> object_store::Result<GetResult> {
         download::get(&self.store, &self.key, options).await
+    }
+
+    pub(super) async fn head(&self) -> object_store::Result<ObjectMeta> {
+        self.explain(self.store.head(&self.key).await).await
+    }
+
+    /// S3 refuses a HEAD request without an error code, so expired keys look like a missing right. A GET request gets the code.
+    pub(super) async fn explain(&self, head: object_store::Result<ObjectMeta>) -> object_store::Result<ObjectMeta> {
+        if !matches!(head.as_ref().map_err(errors::status_of), Err(Some(400 | 403))) {
+            return head;
+        }
+        Ok(self.store.get(&self.key).await?.meta)
     }
 }
 
@@ -239,7 +252,7 @@ impl ObjectStores {
 
     /// Length and entity tag of an object.
     pub(super) fn head(&self, object: &Object) -> io::Result<ObjectMeta> {
-        self.wait(object, object.store.head(&object.key))
+        self.wait(object, object.head())
     }
 
     /// All bytes of an object.

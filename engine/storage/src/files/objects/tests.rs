@@ -7,10 +7,12 @@ use std::sync::mpsc::{Receiver, channel};
 use object_store::StaticCredentialProvider;
 use object_store::aws::AwsCredential;
 use skein_model::connection::HiveFiles;
+use skein_model::problem::ProblemKind;
 use skein_model::secret::Secret;
 
 use super::*;
-use crate::files::Archived;
+use crate::failure::{copy_of, of_io};
+use crate::files::{Archived, Files};
 use crate::refusal::{RefusalReason, StoreRefusal};
 
 /// A connection with keys and an endpoint on loopback, so that no identity of this machine is looked for.
@@ -123,7 +125,7 @@ fn an_endpoint_that_does_not_serve_the_region_is_refused_with_the_regions_name()
 fn refusals_keep_their_types_and_a_refused_listing_says_nothing_of_its_folder() {
     let no_bucket = "404 x\r\n\r\n<Error><Code>NoSuchBucket</Code></Error>";
     let archived = "403 x\r\n\r\n<Error><Code>InvalidObjectState</Code></Error>";
-    let (options, _requests) = scripted(&[no_bucket, "403 x\r\n\r\n", archived]);
+    let (options, _requests) = scripted(&[no_bucket, "403 x\r\n\r\n", &failing(403, "AccessDenied"), archived]);
     let (stores, table) = table_in(options);
     let listed = stores.list(&table).unwrap_err();
     assert_eq!(listed.kind(), io::ErrorKind::Other);
@@ -132,6 +134,56 @@ fn refusals_keep_their_types_and_a_refused_listing_says_nothing_of_its_folder() 
     assert_eq!(denied.kind(), io::ErrorKind::PermissionDenied);
     assert!(StoreRefusal::inside(&denied).unwrap().is_denial());
     assert!(Archived::caused(&stores.read(&table).unwrap_err()));
+}
+
+fn failing(status: u16, code: &str) -> String {
+    format!("{status} x\r\n\r\n<Error><Code>{code}</Code></Error>")
+}
+
+#[test]
+fn throttling_is_retried_within_the_request_whatever_its_status() {
+    let (options, requests) = scripted(&[&failing(400, "ThrottlingException"), &failing(503, "SlowDown"), OK]);
+    let (stores, table) = table_in(options);
+    stores.read(&table).unwrap();
+    assert_eq!(requests.try_iter().count(), 3);
+}
+
+#[test]
+fn a_refusal_has_its_advice_whatever_the_name_of_the_table() {
+    for (status, code, advice, kind) in [
+        (400, "ExpiredToken", "renew the credentials", Some(ProblemKind::CredentialsRefused)),
+        (403, "RequestTimeTooSkewed", "clock", Some(ProblemKind::CredentialsRefused)),
+        (403, "AccessDenied", "aws_request_payer=true", None),
+    ] {
+        for location in ["s3://lake/apple/a.parquet", "s3://lake/orange/a.parquet"] {
+            let (options, requests) = scripted(&[&failing(status, code)]);
+            let files = Files::with_objects(Arc::default(), Arc::new(table_in(options).0));
+            let error = files.open(location).map(drop).unwrap_err();
+            let failure = of_io("reading", location, &copy_of(&error));
+            assert!(failure.problem.next.contains(advice), "{failure}");
+            assert_eq!(failure.problem.kind(), kind, "{failure}");
+            assert_eq!(failure.unavailable, None, "{failure}");
+            assert_eq!(requests.try_iter().count(), 1);
+        }
+    }
+}
+
+#[test]
+fn a_head_request_with_wrong_keys_is_not_taken_for_a_denial() {
+    let (options, _requests) = scripted(&["403 x\r\n\r\n", &failing(403, "InvalidAccessKeyId")]);
+    let (stores, table) = table_in(options);
+    let error = stores.head(&table).unwrap_err();
+    assert_eq!(error.kind(), io::ErrorKind::Other);
+    assert_eq!(of_io("reading", "it", &error).problem.kind(), Some(ProblemKind::CredentialsRefused));
+}
+
+#[test]
+fn an_empty_object_is_opened_although_it_has_no_range() {
+    for refusal in [failing(416, "InvalidRange"), OK.to_owned()] {
+        let (options, _requests) = scripted(&[&refusal, OK]);
+        let files = Files::with_objects(Arc::default(), Arc::new(table_in(options).0));
+        assert_eq!(files.open("s3://lake/empty").unwrap().length(), 0);
+    }
 }
 
 #[test]

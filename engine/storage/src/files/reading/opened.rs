@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::{Buf, Bytes};
+use skein_model::data_plane::Failure;
 use skein_model::sums::Sum128;
 
 use super::pieces::{MIN_PIECE_BYTES, length};
@@ -191,6 +192,16 @@ impl Opened {
         match &self.kind {
             Kind::Local(..) | Kind::Loaded(_) => None,
             Kind::Remote(reader) => Some(&reader.file.stat),
+        }
+    }
+
+    /// The failure of a download of this file if there was one, or else that of its decoder. Arrow keeps only the text of an I/O
+    /// error, so the store's trouble would look like a damaged file.
+    #[must_use]
+    pub fn explain(&self, of_decoder: Failure) -> Failure {
+        match &self.kind {
+            Kind::Remote(reader) => reader.file.failure.get().cloned().unwrap_or(of_decoder),
+            Kind::Local(..) | Kind::Loaded(_) => of_decoder,
         }
     }
 

@@ -7,13 +7,15 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use object_store::{GetOptions, GetRange, ObjectStoreExt};
+use object_store::{GetOptions, GetRange};
 use skein_model::connection::is_hdfs;
+use skein_model::data_plane::Failure;
 use skein_model::data_plane::activity::ActivityGauge;
 
 use super::pieces::length;
+use crate::failure::of_io;
 use crate::files::hdfs::HdfsReader;
-use crate::files::objects::{Object, ObjectStores};
+use crate::files::objects::{Object, ObjectStores, may_be_of_range};
 use crate::files::{Files, Stat, Throttle};
 use crate::scheduler::{Budget, Scheduler, Transfer};
 
@@ -56,6 +58,8 @@ pub(super) struct RemoteFile {
     /// Its first bytes, once they are read. Several readers look for a magic number or a header there.
     pub(super) head: OnceLock<Bytes>,
     pub(super) tail: Bytes,
+    /// The first download that failed.
+    pub(super) failure: OnceLock<Failure>,
 }
 
 impl RemoteFile {
@@ -83,7 +87,8 @@ impl RemoteFile {
             if whole.is_none() {
                 limits.pay(length(&wanted)).await;
             }
-            Ok(Self { location, stat, ranges, limits, head: OnceLock::new(), tail: complete(tail, &wanted)? })
+            let tail = complete(tail, &wanted)?;
+            Ok(Self { location, stat, ranges, limits, head: OnceLock::new(), tail, failure: OnceLock::new() })
         }))
     }
 
@@ -97,7 +102,10 @@ impl RemoteFile {
         self.limits.scheduler.start(Box::pin(async move {
             file.limits.pay(length(&bytes)).await;
             let _turn = file.limits.scheduler.turn(&file.location).await;
-            complete(Arc::clone(&file.ranges).range(bytes.clone()).await?, &bytes)
+            let found = Arc::clone(&file.ranges).range(bytes.clone()).await;
+            found.and_then(|found| complete(found, &bytes)).inspect_err(|error| {
+                file.failure.get_or_init(|| of_io("reading a file", &file.location, error));
+            })
         }))
     }
 }
@@ -138,13 +146,7 @@ async fn first_request(object: &Object, whole: Option<u64>) -> object_store::Res
     match object.get(GetOptions { range, ..GetOptions::default() }).await {
         Ok(found) if whole.is_some_and(|expected| found.meta.size > expected) => Ok((Stat::of(&found.meta), None)),
         Ok(found) => Ok((Stat::of(&found.meta), Some(found.bytes().await?))),
-        // Azure knows no range from the end, and an empty object has none. The library has no error type for the latter.
-        Err(error)
-            if matches!(error, object_store::Error::NotSupported { .. })
-                || error.to_string().to_lowercase().contains("range") =>
-        {
-            Ok((Stat::of(&object.store.head(&object.key).await?), None))
-        }
+        Err(error) if may_be_of_range(&error) => Ok((Stat::of(&object.head().await?), None)),
         Err(error) => Err(error),
     }
 }

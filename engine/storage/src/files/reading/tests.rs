@@ -54,6 +54,7 @@ impl Store {
             ranges: self.clone(),
             limits: Limits { scheduler: Arc::default(), budget: self.budget.clone(), throttle: None },
             head: OnceLock::new(),
+            failure: OnceLock::new(),
             tail: self.slice(bytes - TAIL..bytes),
         })
     }
@@ -177,4 +178,13 @@ fn any_read_gives_the_right_bytes_whatever_was_stated() {
         assert_eq!(file.hash().unwrap().1.0, XxHash3_128::oneshot(&store.content));
     }
     assert_eq!(store.budget.held(), 0);
+}
+
+#[test]
+fn a_failed_download_explains_the_failure_of_a_decoder() {
+    let damaged = crate::failure::internal("decoding", "it is damaged");
+    let opened = Arc::new(Store { cuts_short: true, ..Store::new(MIB, MIB) }).open();
+    assert_eq!(opened.explain(damaged.clone()), damaged);
+    opened.for_range(0..10).range(0..10).unwrap_err();
+    assert_eq!(opened.explain(damaged).code(), skein_model::problem::Code::Io);
 }

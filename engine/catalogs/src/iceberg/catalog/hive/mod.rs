@@ -10,11 +10,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, OnceLock};
 
+use skein_engine_storage::classify::{FailureCause, RequestEffect, classify};
 use skein_engine_storage::files::{Files, MetadataSource};
 use skein_model::connection::{CatalogAbilities, HiveCatalog as Config, Kerberos};
-use skein_model::data_plane::{
-    Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, Service,
-};
+use skein_model::data_plane::{Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
 use skein_model::plan::PlanTarget;
@@ -351,9 +350,11 @@ fn changing(error: MetastoreError) -> Failure {
     let why = error.to_string();
     let next = "Check that the metastore runs, and its log; Skein retries automatically";
     let problem = Problem::new(Code::CatalogUnavailable, "using the catalog failed", why, next);
-    match error {
-        MetastoreError::Broken { .. } | MetastoreError::Malformed { .. } => Failure::unknown(problem),
-        _ if error.is_outage() => Failure::transient(problem).outage_of(Service::Target),
-        _ => Failure::transient(problem),
-    }
+    let cause = match error.cause() {
+        _ if matches!(error, MetastoreError::Malformed { .. }) => FailureCause::Unclear,
+        // The next try reads the entry again.
+        FailureCause::Rejected => FailureCause::Passing,
+        cause => cause,
+    };
+    classify(cause, RequestEffect::Change, problem)
 }

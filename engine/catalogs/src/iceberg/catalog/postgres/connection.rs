@@ -5,6 +5,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use skein_engine_storage::classify::{FailureCause, ServiceError};
 use skein_model::connection::PostgresCatalog as Config;
 use skein_trust::Authorities;
 use tokio_postgres::Client;
@@ -51,10 +52,10 @@ fn settings(url: &str) -> Result<tokio_postgres::Config, String> {
     Ok(parsed)
 }
 
-async fn connect(config: &Config) -> Result<Client, String> {
+async fn connect(config: &Config) -> Result<Client, ServiceError> {
     let parsed = settings(config.url.expose())?;
     let tls = MakeRustlsConnect::new(Authorities::with_file(config.ca_file.as_ref())?.tls());
-    let (client, connection) = parsed.connect(tls).await.map_err(|error| sentence(&error))?;
+    let (client, connection) = parsed.connect(tls).await.map_err(failed)?;
     tokio::spawn(async move {
         if let Err(error) = connection.await {
             tracing::debug!(error = sentence(&error), "catalog_connection_ended");
@@ -64,22 +65,22 @@ async fn connect(config: &Config) -> Result<Client, String> {
 }
 
 /// The server's system identifier, if the user may read it. Unlike [`open`], this creates no tables, because the database may be a source.
-pub(super) async fn system_identifier(config: &Config) -> Result<Option<String>, String> {
+pub(super) async fn system_identifier(config: &Config) -> Result<Option<String>, ServiceError> {
     const MAY_ASK: &str =
         "SELECT 1 FROM pg_proc WHERE proname = 'pg_control_system' AND has_function_privilege(oid, 'execute')";
     const IDENTIFIER: &str = "SELECT system_identifier::text FROM pg_control_system()";
     let client = connect(config).await?;
-    if client.query(MAY_ASK, &[]).await.map_err(|error| sentence(&error))?.is_empty() {
+    if client.query(MAY_ASK, &[]).await.map_err(failed)?.is_empty() {
         return Ok(None);
     }
-    client.query_one(IDENTIFIER, &[]).await.and_then(|row| row.try_get(0)).map_err(|error| sentence(&error))
+    client.query_one(IDENTIFIER, &[]).await.and_then(|row| row.try_get(0)).map_err(failed)
 }
 
 /// Connects, and creates the catalog's tables if they are missing.
 ///
 /// # Errors
 /// A sentence without the password.
-pub(super) async fn open(config: &Config) -> Result<Open, String> {
+pub(super) async fn open(config: &Config) -> Result<Open, ServiceError> {
     let mut client = connect(config).await?;
     let made = async {
         client.batch_execute(LOCK_TIMEOUT).await?;
@@ -92,12 +93,18 @@ pub(super) async fn open(config: &Config) -> Result<Open, String> {
         }
         client.query_one(HAS_TYPE, &[]).await?.try_get(0)
     };
-    let has_type = made.await.map_err(|error| sentence(&error))?;
+    let has_type = made.await.map_err(failed)?;
     Ok(Open { client, has_type })
 }
 
+/// An error without a state is one of the connection, and the database may have committed before it broke.
+pub(super) fn failed(error: tokio_postgres::Error) -> ServiceError {
+    let cause = error.code().map_or(FailureCause::Down, |state| FailureCause::of_sql_state(state.code()));
+    ServiceError { cause, why: sentence(&error) }
+}
+
 /// An error with what the database said of it.
-pub(super) fn sentence(error: &tokio_postgres::Error) -> String {
+fn sentence(error: &tokio_postgres::Error) -> String {
     match (error.as_db_error(), std::error::Error::source(error)) {
         (Some(database), _) => format!("{}: {}", database.code().code(), database.message()),
         (None, Some(cause)) => format!("{error}: {cause}"),

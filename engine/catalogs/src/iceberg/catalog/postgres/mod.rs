@@ -8,14 +8,14 @@
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use skein_engine_storage::classify::{FailureCause, RequestEffect, ServiceError, classify};
 use skein_engine_storage::files::{Files, MetadataSource};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::threads::lock;
 use skein_model::connection::PostgresCatalog as Config;
-use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, Service};
+use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
-use tokio_postgres::error::SqlState;
 use tokio_postgres::{Error, Transaction};
 
 use super::sql::{DELETE, LOCATION, UPDATE, insert_table, select_tables};
@@ -26,7 +26,7 @@ mod connection;
 
 use connection::Open;
 
-/// How long a whole step may take: far below the life of a tombstone, which outlives every step.
+/// How long the statements of a step may take, and then its commit: far below the life of a tombstone, which outlives every step.
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 
 const NAMESPACE: &str = "INSERT INTO iceberg_namespace_properties (catalog_name, namespace, property_key, property_value) \
@@ -40,14 +40,6 @@ pub(super) struct PostgresCatalog {
     name: String,
     runtime: Arc<IoRuntime>,
     client: Mutex<Option<Open>>,
-}
-
-/// What became of a step that failed.
-enum StatementError {
-    /// It was not committed.
-    NotDone(Error),
-    /// The commit's answer is missing.
-    Unclear(Error),
 }
 
 impl PostgresCatalog {
@@ -65,62 +57,35 @@ impl PostgresCatalog {
     /// The step is told whether tables and views are told apart.
     fn change<T>(&self, step: impl AsyncFnOnce(&Transaction<'_>, bool) -> Result<T, Error>) -> Result<T, Failure> {
         let mut slot = self.slot();
-        let mut open = self.open(&mut slot)?;
-        let work = async {
-            let transaction = open.client.transaction().await.map_err(StatementError::NotDone)?;
-            let done = step(&transaction, open.has_type).await.map_err(StatementError::NotDone)?;
-            transaction.commit().await.map_err(StatementError::Unclear)?;
-            Ok(done)
+        let mut open = match slot.take().filter(|open| !open.client.is_closed()) {
+            Some(open) => open,
+            None => self.run(RequestEffect::Harmless, connection::open(&self.config))?,
         };
-        let outcome = self.runtime.wait(async { tokio::time::timeout(STEP_TIMEOUT, work).await });
-        let failure = match outcome {
-            Ok(Ok(Ok(done))) => {
-                *slot = Some(open);
-                return Ok(done);
-            }
-            Ok(Ok(Err(StatementError::NotDone(error) | StatementError::Unclear(error))))
-                if error.code().is_some_and(|state| !is_outage(state)) =>
-            {
-                return Err(Failure::transient(self.problem(&connection::sentence(&error))));
-            }
-            // A database that says no to a commit has rolled it back; silence says nothing.
-            Ok(Ok(Err(StatementError::Unclear(error)))) if error.as_db_error().is_none() => {
-                Failure::unknown(self.problem(&connection::sentence(&error)))
-            }
-            Ok(Ok(Err(StatementError::NotDone(error) | StatementError::Unclear(error)))) => {
-                Failure::transient(self.problem(&connection::sentence(&error)))
-            }
-            Ok(Err(_)) => Failure::unknown(self.problem("no answer in time")),
-            Err(error) => Failure::transient(self.problem(&error.to_string())),
+        let Open { client, has_type } = &mut open;
+        let before_commit = async move {
+            let transaction = client.transaction().await.map_err(connection::failed)?;
+            let done = step(&transaction, *has_type).await.map_err(connection::failed)?;
+            Ok((transaction, done))
         };
-        Err(failure.outage_of(Service::Target))
+        let (transaction, done) = self.run(RequestEffect::Harmless, before_commit)?;
+        self.run(RequestEffect::Change, async { transaction.commit().await.map_err(connection::failed) })?;
+        *slot = Some(open);
+        Ok(done)
     }
 
-    /// The connection, taken out of its slot; its tables exist.
-    fn open(&self, slot: &mut Option<Open>) -> Result<Open, Failure> {
-        match slot.take().filter(|open| !open.client.is_closed()) {
-            Some(open) => Ok(open),
-            None => self
-                .runtime
-                .wait(connection::open(&self.config))
-                .map_err(|error| Failure::transient(self.problem(&error.to_string())))?
-                .map_err(|why| Failure::transient(self.problem(&why)).outage_of(Service::Target)),
-        }
-    }
-
-    /// The connection's URL has a password in it, so neither it nor a part of it is shown.
-    fn problem(&self, why: &str) -> Problem {
+    /// Waits for requests to the database. The connection's URL has a password in it, so no failure shows any part of it.
+    fn run<T>(&self, effect: RequestEffect, work: impl Future<Output = Result<T, ServiceError>>) -> Result<T, Failure> {
+        let ServiceError { cause, why } =
+            match self.runtime.wait(async { tokio::time::timeout(STEP_TIMEOUT, work).await }) {
+                Ok(Ok(Ok(done))) => return Ok(done),
+                Ok(Ok(Err(error))) => error,
+                Ok(Err(_)) => ServiceError { cause: FailureCause::Down, why: "no answer in time".to_owned() },
+                Err(error) => error.to_string().into(),
+            };
         let next = "Check that the database runs and what the connection's url says; Skein retries automatically";
         let why = format!("catalog {} on PostgreSQL: {why}", self.name);
-        Problem::new(Code::CatalogUnavailable, "using the catalog failed", why, next)
+        Err(classify(cause, effect, Problem::new(Code::CatalogUnavailable, "using the catalog failed", why, next)))
     }
-}
-
-/// Whether an error is about the database and not about a row. A value, a trigger or a row policy can fail a single table, so
-/// all other errors are left to the probe.
-fn is_outage(state: &SqlState) -> bool {
-    // Connection, read-only transaction, login, database, conflict with another transaction, resources, lock, shutdown, system.
-    matches!(state.code().get(..2), Some("08" | "25" | "28" | "3D" | "40" | "53" | "55" | "57" | "58"))
 }
 
 impl Catalog for PostgresCatalog {
@@ -159,14 +124,7 @@ impl Catalog for PostgresCatalog {
 
     /// Standbys have the identifier of their primary, so a failover keeps it.
     fn server_id(&self) -> Result<Option<String>, Failure> {
-        let asking = async { tokio::time::timeout(STEP_TIMEOUT, connection::system_identifier(&self.config)).await };
-        let why = match self.runtime.wait(asking) {
-            Ok(Ok(Ok(identifier))) => return Ok(identifier),
-            Ok(Ok(Err(why))) => why,
-            Ok(Err(_)) => "no answer in time".to_owned(),
-            Err(error) => error.to_string(),
-        };
-        Err(Failure::transient(self.problem(&why)).outage_of(Service::Target))
+        self.run(RequestEffect::Harmless, connection::system_identifier(&self.config))
     }
 
     /// An update that matches no row still needs the right to update.
@@ -196,31 +154,5 @@ impl Catalog for PostgresCatalog {
             let row = transaction.query_opt(LOCATION, &[&self.name, &name.database, &name.table]).await?;
             Ok(Replaced::Differs { found: row.map(|row| row.try_get(0)).transpose()? })
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_error_that_one_row_can_cause_is_no_outage() {
-        for state in [
-            SqlState::STRING_DATA_RIGHT_TRUNCATION,
-            SqlState::CHECK_VIOLATION,
-            SqlState::RAISE_EXCEPTION,
-            SqlState::INSUFFICIENT_PRIVILEGE,
-            SqlState::PROGRAM_LIMIT_EXCEEDED,
-        ] {
-            assert!(!is_outage(&state), "{state:?}");
-        }
-        for state in [
-            SqlState::READ_ONLY_SQL_TRANSACTION,
-            SqlState::DISK_FULL,
-            SqlState::ADMIN_SHUTDOWN,
-            SqlState::LOCK_NOT_AVAILABLE,
-        ] {
-            assert!(is_outage(&state), "{state:?}");
-        }
     }
 }

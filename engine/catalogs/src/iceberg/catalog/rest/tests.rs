@@ -264,7 +264,7 @@ fn a_list_that_never_ends_and_one_that_is_not_given_are_failures() {
 
 #[test]
 fn a_status_that_may_be_about_one_table_is_no_outage_until_the_probe_fails() {
-    for (status, is_outage) in [(503, true), (429, true), (500, false), (403, false)] {
+    for (status, is_outage) in [(503, true), (500, false), (403, false)] {
         let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(status, "{}")]);
         assert_eq!(catalog.load(&name()).unwrap_err().unavailable.is_some(), is_outage, "{status}");
     }
@@ -378,6 +378,17 @@ fn a_token_that_cannot_be_renewed_leaves_the_work_for_later() {
     let with = Config { token: Some(Secret::new("fixed")), ..catalog.client.config().clone() };
     let failure = of(with, Arc::default()).register(&register(None)).unwrap_err();
     assert_eq!((failure.class, failure.outcome), (Class::Transient, Outcome::NotDone), "{failure}");
+    assert_eq!(failure.problem.kind(), Some(ProblemKind::CredentialsRefused));
+}
+
+#[test]
+fn a_throttled_read_is_repeated_and_a_throttled_change_is_left_to_its_job() {
+    let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(429, "{}"), Reply::Answer(200, LOADED)]);
+    assert!(catalog.load(&name()).unwrap().is_some());
+    let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(429, "{}")]);
+    let failure = catalog.register(&register(None)).unwrap_err();
+    assert_eq!((failure.problem.kind(), failure.outcome), (Some(ProblemKind::Throttled), Outcome::NotDone));
+    assert!(failure.unavailable.is_some());
 }
 
 /// `/v1/config` of a catalog that has these endpoints alone.

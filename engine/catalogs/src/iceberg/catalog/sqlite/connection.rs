@@ -8,9 +8,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use rusqlite::{Connection, ErrorCode, OpenFlags};
+use skein_engine_storage::classify::{FailureCause, RequestEffect, classify};
 use skein_engine_storage::failure::{self, OrFailure};
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{Failure, Service};
+use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
 
 use super::super::sql::SQL_TABLES;
@@ -97,19 +98,19 @@ fn has_type(connection: &Connection) -> rusqlite::Result<Option<bool>> {
 
 /// The failure of a statement that certainly did nothing.
 pub(super) fn failed(path: &Path, error: &rusqlite::Error) -> Failure {
-    Failure { unavailable: unavailable(error), ..Failure::transient(problem(path, error)) }
+    classify(cause(error), RequestEffect::Harmless, problem(path, error))
 }
 
 /// The failure of a commit of which nobody knows whether it happened.
 pub(super) fn unknown(path: &Path, error: &rusqlite::Error) -> Failure {
-    Failure { unavailable: unavailable(error), ..Failure::unknown(problem(path, error)) }
+    classify(cause(error), RequestEffect::Change, problem(path, error))
 }
 
-/// The catalog, if the error is about its file and not about one row.
-fn unavailable(error: &rusqlite::Error) -> Option<Service> {
+/// The catalog is down if the error is about its file and not about one row.
+fn cause(error: &rusqlite::Error) -> FailureCause {
     use ErrorCode::{CannotOpen, DiskFull, ReadOnly, SystemIoFailure};
     let is_of_file = matches!(error.sqlite_error_code(), Some(CannotOpen | DiskFull | ReadOnly | SystemIoFailure));
-    (is_of_file || is_busy(error)).then_some(Service::Target)
+    if is_of_file || is_busy(error) { FailureCause::Down } else { FailureCause::Unclear }
 }
 
 /// Whether another connection stands in the way.

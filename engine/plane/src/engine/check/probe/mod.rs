@@ -180,6 +180,7 @@ fn list(files: &Files, place: &str) -> io::Result<()> {
 /// A wrong setting or a missing right is no outage: waiting does not mend it.
 fn judge(doing: &str, place: &str, outcome: io::Result<()>) -> Result<(), Failure> {
     outcome.map_err(|error| match of_io(doing, place, &error) {
+        failure if failure.unavailable.is_some() => failure,
         failure if error.kind() == ErrorKind::InvalidInput || StoreRefusal::inside(&error).is_some() => {
             Failure::permanent(failure.problem)
         }

@@ -2,8 +2,8 @@
 
 use object_store::gcp::GcpCredentialProvider;
 use reqwest::header::{AUTHORIZATION, HeaderValue};
-use skein_engine_storage::failure::sentence;
-use skein_engine_storage::files::{AwsSigner, google_tokens};
+use skein_engine_storage::classify::ServiceError;
+use skein_engine_storage::files::{AwsSigner, google_tokens, no_credentials};
 use skein_model::connection::{CloudLogin, StorageOptions};
 use skein_model::secret::Secrets;
 
@@ -22,15 +22,17 @@ impl CloudIdentity {
     }
 
     /// Authorises a request. Returns the secrets that a refusal may quote.
-    pub(super) async fn authorise(&self, request: &mut reqwest::Request) -> Result<Secrets, String> {
+    pub(super) async fn authorise(&self, request: &mut reqwest::Request) -> Result<Secrets, ServiceError> {
         let tokens = match self {
             Self::Aws(signer) => return signer.sign(request).await,
             Self::Google(tokens) => tokens,
         };
         let token = tokens.get_credential().await;
-        let token = token.map_err(|error| format!("Google gave no token: {}", sentence(&error)))?;
+        let token = token.map_err(|error| no_credentials("Google", &error))?;
         let header = HeaderValue::from_str(&format!("Bearer {}", token.bearer));
-        request.headers_mut().insert(AUTHORIZATION, header.map_err(|_| "Google's token does not fit a header")?);
+        request
+            .headers_mut()
+            .insert(AUTHORIZATION, header.map_err(|_| "Google's token does not fit a header".to_owned())?);
         Ok(Secrets::new([token.bearer.as_str()]))
     }
 }

@@ -11,12 +11,13 @@ use reqwest::{Method, RequestBuilder, StatusCode, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use skein_engine_storage::classify::{FailureCause, RequestEffect, classify};
 use skein_engine_storage::files::Encryption;
 use skein_engine_storage::io_runtime::IoRuntime;
-use skein_engine_storage::outgoing::{self, MAX_ANSWER_BYTES, body_of};
+use skein_engine_storage::outgoing::{self, MAX_ANSWER_BYTES, Retries, body_of};
 use skein_engine_storage::threads::lock;
 use skein_model::connection::{HostedCatalog, RestCatalog as Config, StorageOptions};
-use skein_model::data_plane::{Failure, Service};
+use skein_model::data_plane::Failure;
 use skein_model::outgoing::destination;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_trust::Authorities;
@@ -29,8 +30,6 @@ mod token;
 use cloud::CloudIdentity;
 use token::Token;
 
-/// The specification's answer to a token that has timed out.
-const AUTHENTICATION_TIMEOUT: u16 = 419;
 /// How many new tokens one request is worth: each may end before its time.
 const MOST_RENEWALS: usize = 8;
 /// Characters of an answer that are shown.
@@ -95,17 +94,42 @@ struct CatalogConfig {
     endpoints: Option<Vec<String>>,
 }
 
-#[derive(Deserialize)]
-struct ErrorAnswer {
-    error: ErrorModel,
+/// A response as the catalog sent it.
+struct Response {
+    status: StatusCode,
+    /// The exception that a service of AWS names in a header.
+    aws_error: Option<String>,
+    body: Vec<u8>,
 }
 
-#[derive(Deserialize)]
-struct ErrorModel {
-    #[serde(default)]
-    message: String,
-    #[serde(default, rename = "type")]
-    kind: String,
+/// The facts in the response to a failed request.
+struct ResponseError {
+    /// The exception or OAuth's error code; empty if there is none.
+    code: String,
+    text: String,
+}
+
+impl Response {
+    fn error(&self) -> ResponseError {
+        let body: Value = serde_json::from_slice(&self.body).unwrap_or_default();
+        let error = &body["error"];
+        let code = self.aws_error.as_deref().or(error["type"].as_str()).or(error.as_str()).unwrap_or_default();
+        let text = match error["message"].as_str() {
+            Some(message) => format!("{code} {message}"),
+            None => String::from_utf8_lossy(&self.body).chars().take(SHOWN_CHARACTERS).collect(),
+        };
+        ResponseError { code: code.to_owned(), text }
+    }
+
+    /// None if it succeeded.
+    fn cause(&self) -> Option<FailureCause> {
+        if self.status.is_success() {
+            return None;
+        }
+        // The specification says that a request with a server error may have been carried out, whatever its exception.
+        let code = if self.status.is_server_error() { String::new() } else { self.error().code };
+        Some(FailureCause::of_http(self.status.as_u16(), &code))
+    }
 }
 
 impl Client {
@@ -249,8 +273,7 @@ impl Client {
         self.ask(&format!("{method} {}", path.join("/")), request, effect)
     }
 
-    /// Sends a request with a token. One that was withdrawn or has timed out makes way for the next: what was asked with it was not
-    /// done.
+    /// Sends a request with a token. It is repeated with a new token if that is refused, and after a pause if it is throttled.
     fn ask(
         &self,
         what: &str,
@@ -258,71 +281,67 @@ impl Client {
         effect: Effect,
     ) -> Result<Answer, Failure> {
         let mut renewals = 0;
+        let mut retries = Retries::default();
         loop {
             let token = self.token()?;
             let request = match &token {
                 Some(token) => request()?.bearer_auth(token.expose()),
                 None => request()?,
             };
-            let (status, body) = self.send(request, effect)?;
-            let unfit = status == StatusCode::UNAUTHORIZED || status.as_u16() == AUTHENTICATION_TIMEOUT;
-            if unfit && renewals < MOST_RENEWALS && self.give_up(token.as_ref()) {
-                renewals += 1;
-                continue;
+            let response = self.send(request, effect)?;
+            let repeats = match response.cause() {
+                Some(FailureCause::Credentials) => {
+                    renewals += 1;
+                    renewals <= MOST_RENEWALS && self.give_up(token.as_ref())?
+                }
+                // A drop has no condition, so a change must follow closely on its caller's check. The job repeats both.
+                Some(FailureCause::Throttled) if effect != Effect::Changes => self.wait(retries.back_off())?,
+                _ => false,
+            };
+            if !repeats {
+                return self.meaning(what, response, effect);
             }
-            return self.meaning(what, status, body, effect);
         }
     }
 
-    fn meaning(&self, what: &str, status: StatusCode, body: Vec<u8>, effect: Effect) -> Result<Answer, Failure> {
-        let said = || match serde_json::from_slice::<ErrorAnswer>(&body) {
-            Ok(answer) => format!("{what}: {status}: {} {}", answer.error.kind, answer.error.message),
-            Err(_) => {
-                let text: String = String::from_utf8_lossy(&body).chars().take(SHOWN_CHARACTERS).collect();
-                format!("{what}: {status}: {text}")
+    fn meaning(&self, what: &str, response: Response, effect: Effect) -> Result<Answer, Failure> {
+        let Some(cause) = response.cause() else { return Ok(Answer::Ok(response.body)) };
+        let ResponseError { code, text } = response.error();
+        let said = format!("{what}: {}: {text}", response.status);
+        match (response.status, cause) {
+            (StatusCode::NOT_FOUND, _) => Ok(Answer::NotFound(said)),
+            (StatusCode::CONFLICT, _) => Ok(Answer::Conflict(said)),
+            (StatusCode::FORBIDDEN, FailureCause::Rejected) => {
+                let cause = match effect {
+                    Effect::Probe => FailureCause::Rejected,
+                    Effect::KnownRight => FailureCause::Unavailable,
+                    Effect::Repeatable | Effect::Changes => FailureCause::Passing,
+                };
+                let failure = self.failure(cause, effect, &said);
+                Err(Failure { problem: failure.problem.with_kind(ProblemKind::CatalogForbids), ..failure })
             }
-        };
-        let forbidden =
-            |failure: Failure| Failure { problem: failure.problem.with_kind(ProblemKind::CatalogForbids), ..failure };
-        match status {
-            status if status.is_success() => Ok(Answer::Ok(body)),
-            StatusCode::NOT_FOUND => Ok(Answer::NotFound(said())),
-            StatusCode::CONFLICT => Ok(Answer::Conflict(said())),
-            StatusCode::FORBIDDEN if effect == Effect::Probe => Err(forbidden(self.refused(&said()))),
-            StatusCode::FORBIDDEN if effect == Effect::KnownRight => {
-                Err(forbidden(self.passing(&said()).outage_of(Service::Target)))
+            (StatusCode::BAD_REQUEST, _) if code == "invalid_scope" => {
+                Err(Failure::permanent(self.problem(&said, "Set rest.scope; Polaris takes PRINCIPAL_ROLE:ALL")))
             }
-            StatusCode::FORBIDDEN => Err(forbidden(self.passing(&said()))),
-            StatusCode::BAD_REQUEST if said().contains("invalid_scope") => {
-                Err(Failure::permanent(self.problem(&said(), "Set rest.scope; Polaris takes PRINCIPAL_ROLE:ALL")))
-            }
-            StatusCode::BAD_REQUEST if self.hosted() == Some(HostedCatalog::BigLake) => {
+            (StatusCode::BAD_REQUEST, FailureCause::Rejected) if self.hosted() == Some(HostedCatalog::BigLake) => {
                 let next = "Check the connection's uri and warehouse. A BigLake catalog that vends credentials also needs \
                     rest.headers: { X-Iceberg-Access-Delegation: vended-credentials }";
-                Err(Failure::permanent(self.problem(&said(), next)))
+                Err(Failure::permanent(self.problem(&said, next)))
             }
-            StatusCode::TOO_MANY_REQUESTS => Err(self.passing(&said()).outage_of(Service::Target)),
-            StatusCode::UNAUTHORIZED => Err(self.passing(&said())),
-            status if status.as_u16() == AUTHENTICATION_TIMEOUT => Err(self.passing(&said())),
-            // What a catalog does not have, it did not do.
-            StatusCode::NOT_IMPLEMENTED => Err(self.refused(&said())),
-            // What failed in the catalog or on the way may have been done before it failed.
-            status if status.is_server_error() || status == StatusCode::REQUEST_TIMEOUT => {
-                let failure = match effect {
-                    Effect::Changes => Failure::unknown(self.unavailable(&said())),
-                    Effect::Repeatable | Effect::Probe | Effect::KnownRight => self.passing(&said()),
-                };
-                let is_outage = matches!(
-                    status,
-                    StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE | StatusCode::INSUFFICIENT_STORAGE
-                );
-                Err(if is_outage { failure.outage_of(Service::Target) } else { failure })
+            (_, FailureCause::Credentials) if !self.has_login() => {
+                Err(self.failure(FailureCause::LoginNeeded, effect, &said))
             }
-            _ => Err(self.refused(&said())),
+            _ => Err(self.failure(cause, effect, &said)),
         }
     }
 
-    fn send(&self, request: RequestBuilder, effect: Effect) -> Result<(StatusCode, Vec<u8>), Failure> {
+    fn failure(&self, cause: FailureCause, effect: Effect, why: &str) -> Failure {
+        let problem = if cause == FailureCause::Rejected { self.refused(why).problem } else { self.unavailable(why) };
+        let effect = if effect == Effect::Changes { RequestEffect::Change } else { RequestEffect::Harmless };
+        classify(cause, effect, problem)
+    }
+
+    fn send(&self, request: RequestBuilder, effect: Effect) -> Result<Response, Failure> {
         let headers = self.config.headers.iter();
         let (client, request) =
             headers.fold(request, |all, (name, value)| all.header(name, value.expose())).build_split();
@@ -331,27 +350,25 @@ impl Client {
         let mut secrets = None;
         if let Some(cloud) = &self.cloud {
             let cloud = cloud.as_ref().map_err(|why| self.refused(why))?;
-            secrets = Some(self.wait(cloud.authorise(&mut request))?.map_err(|why| self.passing(&why))?);
+            let authorised = self.wait(cloud.authorise(&mut request))?;
+            secrets = Some(authorised.map_err(|error| self.failure(error.cause, effect, &error.why))?);
         }
         let done = self.wait(async {
             let response = client.execute(request).await?;
-            let status = response.status();
-            Ok::<_, reqwest::Error>((status, body_of(response).await?))
+            let aws_error = response.headers().get("x-amzn-errortype");
+            let aws_error = aws_error.and_then(|value| Some(value.to_str().ok()?.split(':').next()?.to_owned()));
+            Ok::<_, reqwest::Error>((response.status(), aws_error, body_of(response).await?))
         })?;
-        let (status, body) = done.map_err(|error| {
-            let why = sentence(&error);
-            match effect {
-                // Nothing was sent on a connection that was never made.
-                _ if error.is_connect() => self.passing(&why).outage_of(Service::Target),
-                Effect::Changes if !error.is_builder() => Failure::unknown(self.unavailable(&why)),
-                _ => self.passing(&why),
-            }
-        })?;
-        match (body, secrets.filter(|_| !status.is_success())) {
-            (Some(body), Some(secrets)) => Ok((status, secrets.hide(&String::from_utf8_lossy(&body)).into_bytes())),
-            (Some(body), None) => Ok((status, body)),
-            (None, _) => Err(self.refused(&format!("its answer has more than {MAX_ANSWER_BYTES} bytes"))),
+        let (status, aws_error, body) =
+            done.map_err(|error| self.failure(FailureCause::of_request(&error), effect, &sentence(&error)))?;
+        let mut body =
+            body.ok_or_else(|| self.refused(&format!("its answer has more than {MAX_ANSWER_BYTES} bytes")))?;
+        if let Some(secrets) = secrets
+            && !status.is_success()
+        {
+            body = secrets.hide(&String::from_utf8_lossy(&body)).into_bytes();
         }
+        Ok(Response { status, aws_error, body })
     }
 
     fn wait<T>(&self, work: impl Future<Output = T>) -> Result<T, Failure> {
@@ -479,7 +496,8 @@ mod tests {
         let config = serde_json::from_value(serde_json::json!({"uri": "http://127.0.0.1:1"})).unwrap();
         let mut client = Client::new(config, &StorageOptions::new(), Arc::default());
         let names_header = |client: &Client| {
-            let failure = client.meaning("GET", StatusCode::BAD_REQUEST, Vec::new(), Effect::Repeatable).unwrap_err();
+            let response = Response { status: StatusCode::BAD_REQUEST, aws_error: None, body: Vec::new() };
+            let failure = client.meaning("GET", response, Effect::Repeatable).unwrap_err();
             failure.problem.next.contains(DELEGATION[0].0)
         };
         assert!(!names_header(&client));

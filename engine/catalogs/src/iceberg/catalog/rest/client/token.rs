@@ -6,6 +6,7 @@ use serde::Deserialize;
 use skein_model::data_plane::Failure;
 use skein_model::secret::Secret;
 
+use super::cloud::CloudIdentity;
 use super::{Answer, Client, Effect, extend};
 
 /// A token is renewed when this share of its life is left (a fifth).
@@ -53,8 +54,9 @@ impl Client {
             form.push(("client_id", id));
         }
         let asked_at = Instant::now();
-        let (status, body) = self.send(self.http()?.post(url).form(&form), Effect::Repeatable)?;
-        let Answer::Ok(body) = self.meaning("a token", status, body, Effect::Repeatable)? else {
+        let response = self.send(self.http()?.post(url).form(&form), Effect::Repeatable)?;
+        let status = response.status;
+        let Answer::Ok(body) = self.meaning("a token", response, Effect::Repeatable)? else {
             return Err(self.refused(&format!("it gives no token: {status}")));
         };
         // The answer has a token in it: what is wrong with it is not shown.
@@ -66,12 +68,23 @@ impl Client {
         Ok(Some(text))
     }
 
-    /// Gives up a token that the catalog did not take; whether another one can be had. Somebody else may have asked for it already.
-    pub(super) fn give_up(&self, refused: Option<&Secret>) -> bool {
+    /// Gives up the token or the keys that the catalog has refused. Returns whether there are others.
+    pub(super) fn give_up(&self, refused: Option<&Secret>) -> Result<bool, Failure> {
+        if let Some(Ok(CloudIdentity::Aws(signer))) = &self.cloud {
+            return self
+                .wait(signer.renew())?
+                .map_err(|error| self.failure(error.cause, Effect::Repeatable, &error.why));
+        }
         let mut held = self.held_token();
+        // Another thread may have replaced it already.
         if held.as_ref().map(|token| &token.text) == refused {
             *held = None;
         }
-        self.config.token.is_none() && self.config.credential.is_some()
+        Ok(self.config.token.is_none() && self.config.credential.is_some())
+    }
+
+    /// Whether the connection has any way to log in.
+    pub(super) fn has_login(&self) -> bool {
+        self.config.token.is_some() || self.config.credential.is_some() || self.cloud.is_some()
     }
 }

@@ -1,0 +1,136 @@
+"""`skein copy` against services that throttle it or refuse its credentials. usage: troubles.py PROGRAMS STORY"""
+
+import os
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[1] / "lives"))
+
+import pyarrow as pa  # noqa: E402
+from rig import require  # noqa: E402
+from scene import DAY_SECONDS, SOURCES, parquet, random_rows  # noqa: E402
+from store import Request, Response, Store, refusal  # noqa: E402
+
+KEYS = {"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b"}
+# Prints the next session at each run.
+KEY_PROGRAM = """#!/bin/sh
+echo $PPID >> "$HOME/runs"
+printf '{"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "b", "SessionToken": "session-%d"}' $(wc -l < "$HOME/runs")
+"""
+
+
+def copy(store: Store, folder: Path, variables: dict[str, str], *options: str) -> tuple[int, str]:
+    """The exit code and the output, on one line."""
+    environment = {
+        "PATH": os.environ["PATH"],
+        "HOME": str(folder),
+        "AWS_EC2_METADATA_DISABLED": "true",
+        "AWS_ENDPOINT_URL": store.endpoint,
+        "AWS_REGION": "us-east-1",
+    }
+    command = [Path(sys.argv[1]).resolve() / "skein", "copy", "s3://old/w", f"s3://new/{folder.name}", *options]
+    done = subprocess.run(command, cwd=folder, env=environment | variables, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    return done.returncode, " ".join((done.stdout + done.stderr).split())
+
+
+def add_days(store: Store, table: str, days: int) -> None:
+    for day in range(days):
+        store.put(f"{SOURCES}/{table}/dt={day}/0.parquet", parquet(pa.table({"id": [day]})), DAY_SECONDS)
+
+
+def is_source_read(request: Request) -> bool:
+    return request.kind == "GET" and request.key.startswith(SOURCES)
+
+
+def is_new_data(request: Request) -> bool:
+    return request.key.startswith("new/") and request.key.endswith(".parquet")
+
+
+def rate_limit(store: Store, folder: Path) -> None:
+    files = 200
+    reads_per_second = 60
+    add_days(store, "t", files)
+    allowance = 0.0
+    counted_at = time.monotonic()
+
+    def throttle(request: Request) -> Response | None:
+        nonlocal allowance, counted_at
+        if not is_source_read(request):
+            return None
+        now = time.monotonic()
+        allowance = min(reads_per_second / 4, allowance + (now - counted_at) * reads_per_second)
+        counted_at = now
+        if allowance < 1:
+            return refusal(503, "SlowDown")
+        allowance -= 1
+        return None
+
+    store.fault = throttle
+    code, said = copy(store, folder, KEYS)
+    require(code == 0, said)
+    reads = store.log.of("GET", below=SOURCES)
+    refused = sum(read.status == 503 for read in reads)
+    require(0 < refused < len(reads) / 2, f"{refused} of {len(reads)} reads were refused")
+
+
+def key_program(store: Store, folder: Path) -> None:
+    for table in "abcd":
+        add_days(store, table, 2)
+    (folder / "keys").write_text(KEY_PROGRAM)
+    (folder / "config").write_text(f"[default]\ncredential_process = exec sh {folder}/keys\n")
+    expired = None
+
+    def expire_at_first_data_file(request: Request) -> Response | None:
+        nonlocal expired
+        session = request.headers["x-amz-security-token"]
+        if expired is None and is_new_data(request):
+            expired = session
+        return refusal(400, "ExpiredToken") if session == expired else None
+
+    store.fault = expire_at_first_data_file
+    code, said = copy(store, folder, {"AWS_CONFIG_FILE": str(folder / "config")})
+    require(code == 0, said)
+    callers = (folder / "runs").read_text().split()
+    # Before the command starts its node, `skein-node look-up` lists the source.
+    require(len(callers) == 3, f"the program was run by {callers}")
+    require(callers[1] == callers[2], f"the program was run by {callers}")
+
+
+def expired_keys(store: Store, folder: Path) -> None:
+    """The file is larger than the tail that comes with its first request, so a decoder is at work when the keys are refused."""
+    store.put(f"{SOURCES}/orange/0.parquet", parquet(random_rows(1 << 20, 1)), DAY_SECONDS)
+
+    steps: dict[str, Callable[[Request], bool]] = {
+        "footer": is_source_read,
+        "rows": lambda request: is_source_read(request) and not request.headers.get("range", "").startswith("bytes=-"),
+        "upload": is_new_data,
+        "read-back": lambda request: is_new_data(request) and request.kind == "GET",
+        "metadata": lambda request: request.kind == "PUT" and request.key.endswith(".avro"),
+    }
+    for step, is_refused in steps.items():
+        store.fault = lambda request, is_refused=is_refused: refusal(400, "ExpiredToken") if is_refused(request) else None
+        (folder / step).mkdir()
+        code, said = copy(store, folder / step, KEYS)
+        require(code != 0, f"{step}: {said}")
+        require("renew the credentials" in said, f"{step}: {said}")
+        require("ATTEMPTS_EXHAUSTED" not in said, f"{step}: {said}")
+
+
+def login(store: Store, folder: Path) -> None:
+    add_days(store, "t", 1)
+    store.fault = lambda request: Response(401) if request.key.startswith("v1/") else None
+    code, said = copy(store, folder, KEYS, "--catalog", store.endpoint)
+    require(code != 0, said)
+    require("rest.credential" in said, said)
+    require(0 < len(store.log.of(below="v1/")) <= 3, f"the catalog was asked again and again: {store.log}")
+
+
+if __name__ == "__main__":
+    stories = {story.__name__: story for story in (rate_limit, key_program, expired_keys, login)}
+    with tempfile.TemporaryDirectory(prefix="skein-trouble-") as temporary, Store() as stand_in:
+        stories[sys.argv[2]](stand_in, Path(temporary))
