@@ -147,3 +147,40 @@ fn the_official_mcp_client_goes_from_an_assessment_to_a_linted_policy_and_its_pr
     run(shell, "").ended_with(0);
     assert_eq!(node.cli.document(&["audit", "list"])["items"][0]["reason"], "through MCP: a test");
 }
+
+#[test]
+fn clients_of_every_version_of_mcp_can_list_and_call_tools() {
+    use std::io::{BufRead, BufReader, Write};
+    use std::process::Stdio;
+
+    for version in ["2024-11-05", "2025-06-18", "2025-11-25", "2026-07-28"] {
+        let mut command = skein_tests::Cli::alone().shell("SKEIN_SERVER=http://127.0.0.1:1 SKEIN_TOKEN=x exec skein mcp");
+        let mut server = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts");
+        let mut input = server.stdin.take().expect("it has an input");
+        let mut output = BufReader::new(server.stdout.take().expect("it has an output")).lines();
+        let mut call = |method: &str, params: serde_json::Value| {
+            writeln!(input, "{}", json!({ "jsonrpc": "2.0", "id": method, "method": method, "params": params })).unwrap();
+            if method == "initialize" {
+                writeln!(input, "{}", json!({ "jsonrpc": "2.0", "method": "notifications/initialized" })).unwrap();
+            }
+            serde_json::from_str::<serde_json::Value>(&output.next().expect("it answers").unwrap()).unwrap()["result"].take()
+        };
+        let client = json!({ "name": "test", "version": "1" });
+        let mut meta = json!({});
+        // The newest version has no handshake, and each request introduces the client.
+        if version == "2026-07-28" {
+            meta["io.modelcontextprotocol/protocolVersion"] = json!(version);
+            meta["io.modelcontextprotocol/clientCapabilities"] = json!({});
+            meta["io.modelcontextprotocol/clientInfo"] = client;
+        } else {
+            let hello = json!({ "protocolVersion": version, "capabilities": {}, "clientInfo": client });
+            assert_eq!(call("initialize", hello)["protocolVersion"], version);
+        }
+        let tools = call("tools/list", json!({ "_meta": meta }))["tools"].to_string();
+        assert!(tools.contains("\"manual\""), "{version}: {tools}");
+        let manual = call("tools/call", json!({ "name": "manual", "arguments": {}, "_meta": meta }));
+        assert!(manual["content"][0]["text"].as_str().is_some_and(|text| text.contains("compute")), "{version}: {manual}");
+        drop(input);
+        assert!(server.wait().expect("it ends").success());
+    }
+}
