@@ -30,11 +30,13 @@ class PlacingCatalog(Store):
         self.has_namespace = False
         self.tables: dict[str, tuple[str, TableMetadata]] = {}
         self.calls: list[str] = []
-        rest = {"uri": self.endpoint, "managedLocations": True}
-        placed = {"kind": "iceberg", "warehouse": WAREHOUSE, "rest": rest, "storage": scene.store.storage_options()}
         scene.kill()
-        scene.sections["connections"] = scene.connections() | {"placed": placed}
+        scene.sections["connections"] = scene.connections() | self.connections()
         scene.start()
+
+    def connections(self) -> dict[str, dict]:
+        rest = {"uri": self.endpoint, "managedLocations": True}
+        return {"placed": {"kind": "iceberg", "warehouse": WAREHOUSE, "rest": rest, "storage": self.scene.store.storage_options()}}
 
     def answer(self, request: Request) -> Response:
         match request.method, request.key.split("/")[1:]:

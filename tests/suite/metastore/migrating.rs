@@ -101,6 +101,39 @@ fn a_table_that_is_meant_for_hive_is_registered_with_its_storage_handler() {
 }
 
 #[test]
+fn a_table_is_fitted_to_the_widths_of_the_metastore_or_refused_before_its_copy() {
+    let (metastore, world) = (Metastore::shared(), World::empty());
+    let comment = "x".repeat(257);
+    world.write(&[("wide.db/commented/a", "SELECT 1 AS id"), ("wide.db/with-hyphen/a", "SELECT 1 AS id")]);
+    let description = world.root().join("tables.json");
+    let table = |name: &str| {
+        json!({
+            "location": world.warehouse().join("wide.db").join(name),
+            "columns": [{ "name": "id", "type": "int", "comment": comment }],
+            "serde": "org.apache.hadoop.hive.ql.io.parquet.serde.ParquetHiveSerDe",
+            "input_format": "org.apache.hadoop.hive.ql.io.parquet.MapredParquetInputFormat",
+        })
+    };
+    let tables = json!({ "tables": { "wide.commented": table("commented"), "wide.with-hyphen": table("with-hyphen") } });
+    std::fs::write(&description, tables.to_string()).expect("it can be written");
+    let [warehouse, lake, description] = [world.warehouse(), world.lake(), description].map(|path| path.display().to_string());
+    let copy = |include: &str| {
+        let source = ["copy", &warehouse, &lake, "--description", &description, "--include", include];
+        skein_tests::Cli::alone().run(&[&source[..], &["--catalog", metastore.uri()]].concat())
+    };
+
+    copy("wide.commented").ended_with(0);
+    let files = skein_tests::contents(&world.lake().join("wide/commented/metadata"));
+    let published = files.keys().find(|file| file.to_string_lossy().ends_with(".metadata.json")).expect("it is published");
+    let metadata: Value = serde_json::from_slice(&std::fs::read(published).expect("it is readable")).expect("it is JSON");
+    assert_eq!(metadata["schemas"][0]["fields"][0]["doc"], comment);
+
+    let refused = copy("wide.with-hyphen").ended_with(3);
+    assert!(format!("{}{}", refused.stdout, refused.stderr).contains("before Hive 4"), "{refused:?}");
+    assert!(!world.lake().join("wide/with-hyphen").exists());
+}
+
+#[test]
 fn one_command_copies_the_tables_that_it_selects_from_a_metastore() {
     let (metastore, world) = (Metastore::shared(), World::empty());
     metastore.run("CREATE DATABASE copied LOCATION 'file:{folder}/warehouse/copied.db'");
