@@ -340,6 +340,10 @@ impl SourceReader for PacedPlane {
         Ok(Some(StorageIdentity::default()))
     }
 
+    async fn archived(&self, _: Vec<String>) -> Result<Vec<usize>, Failure> {
+        Ok(Vec::new())
+    }
+
     async fn probe_scratch(&self) -> Result<(), Failure> {
         Ok(())
     }

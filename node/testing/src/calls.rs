@@ -65,6 +65,7 @@ signatures! { $
     probe(request: ProbeRequest) -> ();
     identify(connection: ConnectionName) -> StorageIdentity;
     identify_file(location: String) -> Option<StorageIdentity>;
+    archived(locations: Vec<String>) -> Vec<usize>;
     probe_scratch() -> ();
     footprints(connection: ConnectionName) -> Vec<TableFootprint>;
     source_contents(request: ContentsRequest) -> SourceContents;

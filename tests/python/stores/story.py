@@ -8,7 +8,9 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1] / "lives"))
 
+from archive import archived_after_the_copy, archived_before_the_copy, archived_without_proof  # noqa: E402
 from books import deleted_metadata, verification_by_listing, verification_of_large_file  # noqa: E402
+from catalog_rules import encrypted_writes, nested_namespace, refused_location, removed_metadata_files  # noqa: E402
 from costs import files_are_read_once, idle_poll, row_group_beyond_memory, small_round, wide_row_group  # noqa: E402
 from cutovers import unchanged_cutover, write_in_quiet_time  # noqa: E402
 from faults import faulty_store  # noqa: E402
@@ -23,6 +25,8 @@ PARTS |= {part.__name__: part for part in (verification_by_listing, verification
 PARTS |= {part.__name__: part for part in (recent_partitions, verification_and_probation, doubled_slashes, late_file_during_retirement)}
 PARTS |= {part.__name__: part for part in (unchanged_cutover, write_in_quiet_time, retirement)}
 PARTS |= {part.__name__: part for part in (placed_copy_and_round, replaced_reservation)}
+PARTS |= {part.__name__: part for part in (archived_after_the_copy, archived_before_the_copy, archived_without_proof)}
+PARTS |= {part.__name__: part for part in (refused_location, encrypted_writes, removed_metadata_files, nested_namespace)}
 
 
 def main() -> int:

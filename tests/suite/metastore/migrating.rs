@@ -114,9 +114,11 @@ fn a_table_is_fitted_to_the_widths_of_the_metastore_or_refused_before_its_copy()
             "input_format": "org.apache.hadoop.hive.ql.io.parquet.MapredParquetInputFormat",
         })
     };
-    let tables = json!({ "tables": { "wide.commented": table("commented"), "wide.with-hyphen": table("with-hyphen") } });
+    let tables =
+        json!({ "tables": { "wide.commented": table("commented"), "wide.with-hyphen": table("with-hyphen") } });
     std::fs::write(&description, tables.to_string()).expect("it can be written");
-    let [warehouse, lake, description] = [world.warehouse(), world.lake(), description].map(|path| path.display().to_string());
+    let [warehouse, lake, description] =
+        [world.warehouse(), world.lake(), description].map(|path| path.display().to_string());
     let copy = |include: &str| {
         let source = ["copy", &warehouse, &lake, "--description", &description, "--include", include];
         skein_tests::Cli::alone().run(&[&source[..], &["--catalog", metastore.uri()]].concat())
@@ -124,8 +126,10 @@ fn a_table_is_fitted_to_the_widths_of_the_metastore_or_refused_before_its_copy()
 
     copy("wide.commented").ended_with(0);
     let files = skein_tests::contents(&world.lake().join("wide/commented/metadata"));
-    let published = files.keys().find(|file| file.to_string_lossy().ends_with(".metadata.json")).expect("it is published");
-    let metadata: Value = serde_json::from_slice(&std::fs::read(published).expect("it is readable")).expect("it is JSON");
+    let published =
+        files.keys().find(|file| file.to_string_lossy().ends_with(".metadata.json")).expect("it is published");
+    let metadata: Value =
+        serde_json::from_slice(&std::fs::read(published).expect("it is readable")).expect("it is JSON");
     assert_eq!(metadata["schemas"][0]["fields"][0]["doc"], comment);
 
     let refused = copy("wide.with-hyphen").ended_with(3);

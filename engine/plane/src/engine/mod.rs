@@ -422,6 +422,11 @@ impl SourceReader for Engine {
         .await
     }
 
+    async fn archived(&self, locations: Vec<String>) -> Result<Vec<usize>, Failure> {
+        let files = self.files.clone();
+        in_source("looking for archived files", move |_| files.archived(&locations)).await
+    }
+
     async fn probe_scratch(&self) -> Result<(), Failure> {
         let files = self.files.clone();
         blocking("probing the temporary folder", move |_| check::probe_scratch(&files, &std::env::temp_dir())).await

@@ -179,7 +179,8 @@ pub(super) fn unreadable(path: &Path, error: &io::Error) -> Problem {
 }
 
 /// The advice for archived objects.
-pub(super) const RESTORE: &str = "Restore the table's archived objects (aws s3api restore-object), then retry";
+pub(super) const RESTORE: &str = "Restore the table's archived objects (aws s3api restore-object), then retry. Before a table's first copy, \
+    you can instead leave their partitions out with --partitions, or with spec.source.partitions in a policy";
 
 /// The failure that a problem of a source is: what may pass is tried again.
 pub(super) fn failure(problem: Problem) -> Failure {

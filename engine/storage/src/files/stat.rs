@@ -37,7 +37,7 @@ impl Stat {
     /// Whether other bytes always have another version. A weak entity tag does not promise that.
     #[must_use]
     pub fn has_dependable_version(&self) -> bool {
-        !self.version.trim_matches('"').is_empty() && !self.version.starts_with("W/")
+        skein_model::source::is_strong_tag(&self.version)
     }
 
     pub(super) fn of(meta: &ObjectMeta) -> Self {

@@ -225,6 +225,7 @@ impl<P: DataPlane> SourceReader for Faulty<P> {
         probe,
         identify,
         identify_file,
+        archived,
         probe_scratch,
         footprints: Select,
         source_contents: ListSource,

@@ -1,7 +1,4 @@
-//! The data plane over a [`World`].
-//!
-//! In: calls of a node. Out: answers; time passes before, between and after the steps of a call. Holds: from which machine
-//! calls come. Not here: what stands in the world (`inner`), batches (`batch`), tables (`tables`).
+//! The data plane over a [`World`]. Time passes before, between and after the steps of a call.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -310,6 +307,10 @@ impl SourceReader for ScriptedPlane {
     async fn identify_file(&self, _: String) -> Result<Option<StorageIdentity>, Failure> {
         self.world.wait_for_mounts(self.machine).await;
         Ok(Some(StorageIdentity::default()))
+    }
+
+    async fn archived(&self, _: Vec<String>) -> Result<Vec<usize>, Failure> {
+        Ok(Vec::new())
     }
 
     async fn probe_scratch(&self) -> Result<(), Failure> {

@@ -52,7 +52,7 @@ use choice::Choice;
 use replacement::Replacement;
 use rules_change::{Outdated, RulesChange};
 use skein_expr::plan::orders_before_casts;
-pub use verification::add_target_batches;
+pub use verification::{UnreadGroups, add_target_batches};
 
 /// Everything that a round's plan depends on, but for the source.
 #[derive(Debug, Clone)]

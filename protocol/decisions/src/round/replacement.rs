@@ -78,6 +78,14 @@ impl RoundPlanner {
         Replacement { replaced: reread.spread(stale, current), outdated }
     }
 
+    /// The groups with rows of these partitions, and all that would be replaced with them.
+    pub(super) fn groups_tied_to(&self, partitions: &BTreeSet<Partition>) -> BTreeSet<GroupId> {
+        let of_source = self.index.groups.loaded().iter().filter(|group| group.kind.is_of_source());
+        let (within, others) =
+            of_source.partition(|group| group.sources.iter().any(|source| partitions.contains(&source.partition)));
+        Reread::new(self.coupling()).spread(within, others)
+    }
+
     /// The published files of which a new file may be a copy, because it has their size, and which lack a digest for today's columns.
     /// Reading them again gives them one, so that the commit can [compare](crate::ownership::loads::check_repeats) their rows.
     fn possible_originals(&self, inspection: &Inspection, change: &RulesChange) -> BTreeSet<FileId> {

@@ -7,8 +7,12 @@ use skein_model::inspection::Inspection;
 use skein_model::plan::Plan;
 use skein_model::plan::change::ChangeMode;
 use skein_model::problem::{Code, Problem};
-use skein_model::round::{FileDigest, GroupChange, GroupId, GroupKind, GroupSource, PlannedRound, SourceListing};
-use skein_model::source::AcidSnapshot;
+use skein_model::round::{
+    ArchivedFiles, FileDigest, FileId, GroupChange, GroupId, GroupKind, GroupSource, PartitionScope, PlannedRound,
+    SourceListing,
+};
+use skein_model::source::{AcidSnapshot, SourceFile};
+use skein_model::sums::Sum128;
 
 use super::RoundPlanner;
 use super::rules_change::RulesChange;
@@ -244,4 +248,57 @@ fn an_inspection_that_differs_from_the_record_is_not_completed() {
         change(&mut changed);
         assert!(planner.completed_as_recorded(&listing, changed).is_none(), "change {number}");
     }
+}
+
+/// A table with one group for each of its two partitions.
+fn two_groups() -> (RoundPlanner, SourceListing) {
+    let (mut planner, mut listing) = upsert_with_rejects();
+    let file = listing.files.iter().next().unwrap();
+    let of_day =
+        |day: &str| SourceFile { path: format!("dt={day}/a"), partition: vec![Some(day.to_owned())], ..file.clone() };
+    listing.files = ["1", "2"].into_iter().map(of_day).collect();
+    planner.index = index(None, &[(GroupKind::Copied, "a1"), (GroupKind::Copied, "a2")]);
+    planner.index.rules.rules.clear();
+    for (group, (partition, listed)) in planner.index.groups.iter_mut().zip(listing.partitions()) {
+        let files = listed.files.into_iter().collect();
+        group.sources = vec![GroupSource { partition, files, context: listed.context, ..GroupSource::default() }];
+        group.sum = Some(Sum128(1));
+    }
+    (planner, listing)
+}
+
+fn first_file(listing: &SourceListing) -> BTreeSet<FileId> {
+    listing.files.iter().take(1).map(|file| file.id()).collect()
+}
+
+#[test]
+fn an_archived_file_keeps_its_proof_with_all_that_was_copied_with_it() {
+    let (mut planner, listing) = two_groups();
+    assert_eq!(planner.unread_groups(&listing, &BTreeSet::new()).archived, None);
+    let unread = planner.unread_groups(&listing, &first_file(&listing));
+    assert_eq!(unread.archived, Some(ArchivedFiles { files: 1, unread_files: 1 }));
+    assert_eq!(unread.scope, PartitionScope::Except([vec![Some("1".to_owned())]].into()));
+
+    let second = planner.index.groups.loaded()[1].sources.clone();
+    planner.index.groups.iter_mut().next().unwrap().sources.extend(second);
+    let unread = planner.unread_groups(&listing, &first_file(&listing));
+    assert_eq!(unread.archived, Some(ArchivedFiles { files: 1, unread_files: 2 }));
+}
+
+#[test]
+fn an_archived_file_with_another_length_or_tag_or_without_a_checksum_keeps_no_proof() {
+    let changes: [fn(&mut SourceFile); 2] = [|file| file.bytes += 1, |file| file.version.push('2')];
+    for change in changes {
+        let (planner, mut listing) = two_groups();
+        listing.files.update(change);
+        assert_eq!(planner.unread_groups(&listing, &first_file(&listing)).archived, None);
+        assert!(!planner.index.changed(&listing).is_empty());
+    }
+    let (mut planner, listing) = two_groups();
+    let group = planner.index.groups.iter_mut().next().unwrap();
+    group.sum = None;
+    group.files.iter_mut().for_each(|file| (file.content, file.sum) = (None, None));
+    let unread = planner.unread_groups(&listing, &first_file(&listing));
+    assert_eq!(unread.archived, None);
+    assert_eq!(unread.scope, PartitionScope::All);
 }

@@ -8,8 +8,8 @@ use skein_model::defects::{self, Defect};
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Batch, Plan, PlanKind, PlanTarget, Stage, StageKind};
 use skein_model::round::{
-    FileGroup, FileId, GroupId, GroupKind, PartitionFiles, PartitionScope, PlannedRound, PlannedVerification,
-    SourceListing, TargetFile,
+    ArchivedFiles, FileGroup, FileId, GroupId, GroupKind, Partition, PartitionFiles, PartitionScope, PlannedRound,
+    PlannedVerification, SourceListing, TargetFile,
 };
 
 use super::RoundPlanner;
@@ -23,28 +23,57 @@ use crate::verify::integrity;
 const BATCH_BYTES: u64 = 64 << 20;
 const BATCH_FILES: usize = 500;
 
+/// The groups whose source files a verification does not read, so that only the index proves them.
+#[derive(Debug)]
+pub struct UnreadGroups {
+    groups: BTreeSet<GroupId>,
+    /// The partitions that have rows in other groups.
+    pub scope: PartitionScope,
+    /// Present if some of the groups are unchanged, and unread because of archived files.
+    pub archived: Option<ArchivedFiles>,
+}
+
 impl RoundPlanner {
-    /// The groups that a round would replace now. Their source files may be gone, so only the index can prove them.
+    /// The groups that a round would replace now, whose source files may be gone, and those that depend on `archived` files.
+    ///
+    /// Suppose that `dt=1/a` is archived. A file's id covers its length and entity tag, so if the index has that id, the file is the
+    /// one whose copy was proved. The groups of `dt=1` are then compared with their recorded checksums, and none of their source
+    /// files is read, in whichever partition it is. If the index lacks the id, `dt=1` has changed, and the table is behind in any case.
     #[must_use]
-    pub fn outdated_groups(&self, listing: &SourceListing) -> BTreeSet<GroupId> {
-        let (known, ready) = (self.index.partitions(), self.index.changed(listing));
-        let choice = Choice { involved: self.linked(ready.keys(), known.keys()), ready, ..Choice::default() };
-        self.replacement(&choice, &listing.partitions(), &RulesChange::default(), None).replaced
-    }
+    pub fn unread_groups(&self, listing: &SourceListing, archived: &BTreeSet<FileId>) -> UnreadGroups {
+        let known = self.index.partitions();
+        let changed = self.index.changed(listing);
+        let mut skipped: BTreeSet<Partition> = changed.keys().cloned().collect();
+        let choice =
+            Choice { involved: self.linked(changed.keys(), known.keys()), ready: changed, ..Choice::default() };
+        let listed = listing.partitions();
+        let mut groups = self.replacement(&choice, &listed, &RulesChange::default(), None).replaced;
 
-    /// The partitions that have rows outside of the `outdated` groups.
-    #[must_use]
-    pub fn unchanged_scope(&self, listing: &SourceListing, outdated: &BTreeSet<GroupId>) -> PartitionScope {
-        let mut others: BTreeSet<_> = self.index.changed(listing).into_keys().collect();
-        for source in
-            self.index.groups.iter().filter(|group| !outdated.contains(&group.id)).flat_map(|group| &group.sources)
-        {
-            others.remove(&source.partition);
+        // An inspection reads whole partitions.
+        let seeds = listed.iter().filter(|(_, files)| files.files.iter().any(|file| archived.contains(file)));
+        let partitions: BTreeSet<Partition> = seeds.map(|(partition, _)| partition.clone()).collect();
+        let tied = self.groups_tied_to(&partitions);
+        let kept: Vec<&FileGroup> =
+            self.index.groups.iter().filter(|group| tied.contains(&group.id) && !groups.contains(&group.id)).collect();
+        let mut unread = BTreeSet::new();
+        // Without a recorded checksum, only the source can prove a group.
+        if !kept.iter().any(|group| group.kind == GroupKind::Copied && integrity::lacks_checksum(group)) {
+            unread.extend(kept.iter().flat_map(|group| &group.sources).flat_map(|source| source.files.iter().copied()));
+            groups.extend(tied);
+            skipped.extend(partitions);
         }
-        super::first::scope(&others)
+
+        for group in self.index.groups.iter().filter(|group| !groups.contains(&group.id)) {
+            for source in &group.sources {
+                skipped.remove(&source.partition);
+            }
+        }
+        let counts =
+            ArchivedFiles { files: unread.intersection(archived).count() as u64, unread_files: unread.len() as u64 };
+        UnreadGroups { groups, scope: super::first::scope(&skipped), archived: (!unread.is_empty()).then_some(counts) }
     }
 
-    /// The plan, without the batches over the target. With `outdated`, it reads only source files that were copied and are unchanged.
+    /// The plan, without the batches over the target. With `unread`, it reads only source files that were copied and are unchanged.
     /// `survey` is relative to the planner's index. `None` if the source changed between the listing and the inspection.
     ///
     /// # Errors
@@ -54,15 +83,16 @@ impl RoundPlanner {
         listing: &SourceListing,
         inspection: Inspection,
         survey: &Survey,
-        outdated: Option<&BTreeSet<GroupId>>,
+        unread: Option<&UnreadGroups>,
         has_other_rows: bool,
     ) -> Result<Option<(Box<Plan>, RulesApproval)>, String> {
         let approved = &self.index.rules;
         let mut inspection = self.as_published(inspection);
-        let is_compared =
-            |group: &&FileGroup| group.kind == GroupKind::Copied && outdated.is_none_or(|ids| !ids.contains(&group.id));
+        let is_compared = |group: &&FileGroup| {
+            group.kind == GroupKind::Copied && unread.is_none_or(|unread| !unread.groups.contains(&group.id))
+        };
         let compared = self.index.groups.iter().filter(is_compared);
-        let wanted: BTreeSet<FileId> = match outdated {
+        let wanted: BTreeSet<FileId> = match unread {
             Some(_) => {
                 compared.clone().flat_map(|group| &group.sources).flat_map(|source| &source.files).copied().collect()
             }
@@ -122,7 +152,8 @@ impl RoundPlanner {
             files: outdated_files.iter().map(|_| Vec::new()).chain(chunks(live)).collect(),
             outdated_files,
             changed: self.index.changed(listing).into_keys().collect(),
-            reads_changed: outdated.is_none(),
+            reads_changed: unread.is_none(),
+            archived: unread.and_then(|unread| unread.archived),
             foreign: crate::verify::foreign_changes(&self.index, survey).into_keys().collect(),
             has_new_rivals: has_other_rows && self.is_upsert(),
             probe: None,

@@ -75,6 +75,14 @@ impl Findings {
         let result = self.all.first().map_or(Comparison::Equal, |(finding, _)| finding.result);
         let window = self.index.rules.source.reading.window.clone();
         let mut summary = with_window(self.summary(depth), window.as_deref());
+        if let Some(archived) = self.archived {
+            summary.push_str(&format!(
+                ". {} not read again, because {} archived. Skein compared the lengths and entity tags with those that it had \
+                 proved, and the copied files with their recorded checksums",
+                shown::counted_as(archived.unread_files, "source file was", "source files were"),
+                shown::counted_as(archived.files, "is", "are"),
+            ));
+        }
         if self.has_forgotten_rounds {
             summary.push_str(
                 ". The ledger has no record of the table's current files; `skein verify --repair` lets it sync again",
@@ -92,6 +100,7 @@ impl Findings {
             snapshot: self.suspects.version.snapshot.map(|id| id.to_string()),
             behind,
             has_other_rows: self.index.has_rows_of_others(),
+            archived: self.archived,
             columns: self.index.rules.target.columns.iter().map(|column| column.name.clone()).collect(),
             findings,
             more,
@@ -106,6 +115,7 @@ impl Findings {
     /// The result in a sentence. The findings must be sorted, the worst first.
     fn summary(&self, depth: Depth) -> String {
         match (self.all.first(), self.rows) {
+            (None, Some(0)) if self.archived.is_some() => "equal by the proof of its copy".to_owned(),
             (None, Some(rows)) if self.index.rules.sources().iter().any(|table| table.format.is_opaque()) => {
                 format!(
                     "equal to Spark's export of the source, which is the weaker proof: {}",

@@ -24,7 +24,9 @@ use skein_model::ids::TableName;
 use skein_model::omission::Omissions;
 use skein_model::partitioning::PartitionField;
 use skein_model::problem::{Code, Problem};
-use skein_model::round::{FileGroup, GroupKind, Output, Partition, SourceListing, TargetFile, TargetVersion};
+use skein_model::round::{
+    ArchivedFiles, FileGroup, GroupKind, Output, Partition, SourceListing, TargetFile, TargetVersion,
+};
 use skein_model::shown;
 use skein_model::sums::RowSum;
 use skein_model::witness::{self, Testimony};
@@ -80,6 +82,8 @@ pub struct Findings {
     readings: FileReadings,
     staging: Option<StagingFolders>,
     rows: Option<u64>,
+    /// The source files that keep their earlier proof.
+    pub archived: Option<ArchivedFiles>,
     /// Whether the source alone judges the files that the index lacks.
     has_forgotten_rounds: bool,
     sums: Vec<(String, RowSum)>,
@@ -100,6 +104,7 @@ impl Findings {
             readings: FileReadings::new(),
             staging: None,
             rows: None,
+            archived: None,
             has_forgotten_rounds: false,
             sums: Vec::new(),
             checks: Vec::new(),
@@ -205,6 +210,12 @@ impl Findings {
     /// Notes tables that have joined a merge.
     pub fn joining(&mut self, tables: &[TableName]) {
         tables.iter().for_each(|table| self.add(Comparison::Behind, format!("{table} is not merged yet")));
+    }
+
+    /// The first finding that is about the whole table.
+    #[must_use]
+    pub fn about_table(&self) -> Option<&str> {
+        self.all.iter().find(|(finding, _)| finding.partition.is_none()).map(|(finding, _)| finding.what.as_str())
     }
 
     /// Whether the table is known to differ.

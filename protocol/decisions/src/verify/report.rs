@@ -29,6 +29,9 @@ pub struct VerificationReport {
     /// Whether the table also has rows of other writers, which were not compared.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_other_rows: bool,
+    /// Present if source files were not read again because some are archived. Their copies were compared with the recorded checksums.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived: Option<skein_model::round::ArchivedFiles>,
     /// The table's columns, in the order of a sample's values.
     pub columns: Vec<String>,
     /// The first hundred findings, the worst first.

@@ -51,6 +51,7 @@ impl Findings {
     pub fn compare_with_source(&mut self, planned: &PlannedVerification, survey: &Survey, batches: &[&VerifiedBatch]) {
         let mut sums = self.sums_by_partition(planned, batches);
         self.rows = Some(sums.values().map(|sums| sums.target.rows).sum());
+        self.archived = planned.archived;
         sums.retain(|_, sums| sums.source != sums.target);
 
         // Under a rule such as `keepOne`, a change of one partition changes the rows of all that are tied to it.
@@ -66,7 +67,8 @@ impl Findings {
             }
         }
 
-        let is_source_read = planned.reads_changed || planned.changed.is_empty();
+        let is_unchanged_and_read = planned.changed.is_empty() && planned.archived.is_none();
+        let is_source_read = planned.reads_changed || is_unchanged_and_read;
         let mut foreign = foreign_changes(&self.index, survey);
         for (partition, BothSums { source, target, sources }) in sums {
             if self.suspects.targets.contains(partition) {
@@ -96,7 +98,7 @@ impl Findings {
         // Commits of others differ from the index even where the source is not read, or has changed in the same way. Only a table
         // without checksums needs its source to tell a compaction.
         let has_checksums = self.index.of_kind(GroupKind::Copied).all(|group| group.sum.is_some());
-        if !self.has_difference() && !self.has_forgotten_rounds && (has_checksums || !planned.changed.is_empty()) {
+        if !self.has_difference() && !self.has_forgotten_rounds && (has_checksums || !is_unchanged_and_read) {
             self.foreign(survey);
         }
         if planned.reads_changed {

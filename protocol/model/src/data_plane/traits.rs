@@ -81,6 +81,9 @@ pub trait SourceReader: Send + Sync + 'static {
     /// The same for one file of a target, which may still be a draft. `None` if this host does not find it.
     async fn identify_file(&self, location: String) -> Result<Option<StorageIdentity>, Failure>;
 
+    /// The positions of those objects that are in an archive storage class. It takes a request for each.
+    async fn archived(&self, locations: Vec<String>) -> Result<Vec<usize>, Failure>;
+
     /// Fails if this host cannot write temporary files.
     async fn probe_scratch(&self) -> Result<(), Failure>;
 

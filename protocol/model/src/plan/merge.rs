@@ -178,6 +178,20 @@ impl Plan {
         if self.merged.is_empty() { &self.source.location } else { "" }
     }
 
+    /// The location of a file that a listing of its source has under this path, if that is in an object store.
+    #[must_use]
+    pub fn object_location(&self, path: &str) -> Option<String> {
+        self.sources().iter().find_map(|table| {
+            let own = if self.merged.is_empty() { path } else { path.strip_prefix(&format!("{}/", table.dataset))? };
+            let location = if own.starts_with('/') || own.contains("://") {
+                own.to_owned()
+            } else {
+                format!("{}/{own}", table.location)
+            };
+            crate::connection::is_object(&location).then_some(location)
+        })
+    }
+
     /// Names some of its tables in a message. A table that is the whole source needs no name.
     #[must_use]
     pub fn name_tables(&self, tables: &[String]) -> Option<String> {

@@ -175,8 +175,21 @@ pub struct PlannedVerification {
     /// Whether others have added or removed rows against which an upsert's rows win or lose.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_new_rivals: bool,
+    /// Present if unchanged source files are not read because of an archive storage class. Their copies are `outdated_files` too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived: Option<ArchivedFiles>,
     /// Present when batches are run again to explain a difference. It is never stored.
     pub probe: Option<Probe>,
+}
+
+/// The unchanged source files that a verification did not read again. They keep the proof of their copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ArchivedFiles {
+    /// The number of files in an archive storage class.
+    pub files: u64,
+    /// The number of files that were not read: those, the others of their partitions, and all that were copied together with them.
+    pub unread_files: u64,
 }
 
 /// Asks a batch for the details of the rows of some partitions.

@@ -439,6 +439,12 @@ pub struct SourceFile {
     pub borders: Vec<u64>,
 }
 
+/// Whether other bytes always have another entity tag than this one. A weak tag does not promise that.
+#[must_use]
+pub fn is_strong_tag(tag: &str) -> bool {
+    !tag.trim_matches('"').is_empty() && !tag.starts_with("W/")
+}
+
 /// A view as its metastore or description has it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -154,16 +154,19 @@ fn clients_of_every_version_of_mcp_can_list_and_call_tools() {
     use std::process::Stdio;
 
     for version in ["2024-11-05", "2025-06-18", "2025-11-25", "2026-07-28"] {
-        let mut command = skein_tests::Cli::alone().shell("SKEIN_SERVER=http://127.0.0.1:1 SKEIN_TOKEN=x exec skein mcp");
+        let mut command =
+            skein_tests::Cli::alone().shell("SKEIN_SERVER=http://127.0.0.1:1 SKEIN_TOKEN=x exec skein mcp");
         let mut server = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts");
         let mut input = server.stdin.take().expect("it has an input");
         let mut output = BufReader::new(server.stdout.take().expect("it has an output")).lines();
         let mut call = |method: &str, params: serde_json::Value| {
-            writeln!(input, "{}", json!({ "jsonrpc": "2.0", "id": method, "method": method, "params": params })).unwrap();
+            writeln!(input, "{}", json!({ "jsonrpc": "2.0", "id": method, "method": method, "params": params }))
+                .unwrap();
             if method == "initialize" {
                 writeln!(input, "{}", json!({ "jsonrpc": "2.0", "method": "notifications/initialized" })).unwrap();
             }
-            serde_json::from_str::<serde_json::Value>(&output.next().expect("it answers").unwrap()).unwrap()["result"].take()
+            serde_json::from_str::<serde_json::Value>(&output.next().expect("it answers").unwrap()).unwrap()["result"]
+                .take()
         };
         let client = json!({ "name": "test", "version": "1" });
         let mut meta = json!({});
@@ -179,7 +182,10 @@ fn clients_of_every_version_of_mcp_can_list_and_call_tools() {
         let tools = call("tools/list", json!({ "_meta": meta }))["tools"].to_string();
         assert!(tools.contains("\"manual\""), "{version}: {tools}");
         let manual = call("tools/call", json!({ "name": "manual", "arguments": {}, "_meta": meta }));
-        assert!(manual["content"][0]["text"].as_str().is_some_and(|text| text.contains("compute")), "{version}: {manual}");
+        assert!(
+            manual["content"][0]["text"].as_str().is_some_and(|text| text.contains("compute")),
+            "{version}: {manual}"
+        );
         drop(input);
         assert!(server.wait().expect("it ends").success());
     }

@@ -1,5 +1,6 @@
 //! Saves requests about a table's files: a cache of immutable metadata, and listings in place of a request for each file.
 
+mod archive;
 mod listing;
 mod metadata_cache;
 

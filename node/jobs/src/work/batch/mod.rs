@@ -54,7 +54,9 @@ impl Worker {
                 return self.postpone(batch, failure.problem).await;
             }
             Err(BatchError::Later(problem)) => return self.postpone(batch, problem).await,
-            Err(BatchError::Failed(Failure { problem, class: Class::Permanent, .. })) if self.may_meet_damage() => {
+            Err(BatchError::Failed(Failure { problem, class: Class::Permanent, .. }))
+                if self.may_meet_damage() || self.may_leave_out_archived(&problem) =>
+            {
                 replanned(problem)
             }
             Err(BatchError::Failed(failure)) => self.batch_failure(batch, &failure),

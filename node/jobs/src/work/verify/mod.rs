@@ -3,6 +3,7 @@
 //! A quick verification and a cut-over's final proof (`final_proof`) are done at once. They compare the source by its metadata
 //! (`source`). A full verification gets a plan, whose batches read the rows of both sides (`rows`).
 
+mod archived;
 mod compare;
 mod final_proof;
 mod rows;
@@ -87,6 +88,7 @@ impl Worker {
             if let Some(last) = self.verification_of_cutover(migration).await? {
                 earlier = last.readings;
                 staging = last.staging;
+                findings.archived = last.report.archived;
             }
             self.compare_rejects(index, &others.rejects, Some(earlier.clone()), &mut findings).await?;
             self.read_table(&planner, survey, earlier, &mut findings).await?;

@@ -1,5 +1,6 @@
 //! A full verification: plans batches over the rows of both sides, and judges their sums when all of them are done.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_decisions::checking::Prepared;
@@ -14,6 +15,7 @@ use skein_model::ids::StageNo;
 use skein_model::inspection::Inspection;
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{PlanKind, Planned, StageKind};
+use skein_model::problem::Code;
 use skein_model::round::{Output, PartitionScope, SourceListing};
 use skein_model::source::InspectionPurpose;
 use skein_node_runtime::planning::inputs::Reach;
@@ -21,6 +23,7 @@ use skein_node_runtime::published::listing::list_all;
 use skein_node_runtime::published::others::{Judgement, RejectsTable};
 use skein_node_runtime::published::read_files;
 
+use super::archived::is_archived;
 use super::source::{has_attempts_left, unreadable_source};
 use crate::work::error::{Halt, WorkError};
 use crate::work::witness::{Heard, evidence_of_source};
@@ -55,23 +58,32 @@ impl Worker {
             && !self.judges_forgotten_rounds(migration, &planner.index, &others.survey);
         let is_moving = skips_changes || migration.earlier.is_some() || self.is_cutting_over(migration);
         let listing = Arc::new(listing);
-        let listed = listing.clone();
-        let (scope, outdated) = self
-            .with(planner, move |planner| {
-                if !is_moving {
-                    return (PartitionScope::All, None);
-                }
-                let outdated = planner.outdated_groups(&listed);
-                (planner.unchanged_scope(&listed, &outdated), Some(outdated))
-            })
-            .await?;
-        let inspection = match Box::pin(self.inspect_to_verify(planner, sources, &listing, scope, !is_moving)).await {
-            Err(WorkError::Failed(failure)) => {
-                return Ok(RowReading::Impossible(unreadable_source(self, migration, failure).await?));
+        // A batch of the earlier run may have met an archived file.
+        let mut has_met_archived = migration.earlier.is_some();
+        let (unread, inspection) = loop {
+            let archived =
+                if has_met_archived { self.archived_files(planner, &listing).await? } else { BTreeSet::new() };
+            let mut unread = None;
+            if is_moving || !archived.is_empty() {
+                let listed = listing.clone();
+                unread = Some(self.with(planner, move |planner| planner.unread_groups(&listed, &archived)).await?);
             }
-            outcome => outcome?,
+            let scope = unread.as_ref().map_or(PartitionScope::All, |unread| unread.scope.clone());
+            match Box::pin(self.inspect_to_verify(planner, sources, &listing, scope, unread.is_none())).await {
+                Ok(found) if !has_met_archived && found.problems.iter().any(is_archived) => has_met_archived = true,
+                Err(WorkError::Failed(failure)) => {
+                    return Ok(RowReading::Impossible(unreadable_source(self, migration, failure).await?));
+                }
+                outcome => break (unread, outcome?),
+            }
         };
-        if let Some(problem) = inspection.problems.first()
+        let has_archived = unread.as_ref().is_some_and(|unread| unread.archived.is_some());
+        if has_archived && let Some(why) = Box::pin(self.change_of_reading(migration, planner, &listing)).await? {
+            return Ok(RowReading::Impossible(why));
+        }
+        // If every partition is left out, no file is left to tell the columns.
+        if let Some(problem) =
+            inspection.problems.iter().find(|problem| !has_archived || problem.code != Code::NoSchema)
             && is_moving
             && has_attempts_left(migration)
         {
@@ -82,7 +94,7 @@ impl Worker {
         let has_other_rows = accepted.has_other_rows;
         let planned = self
             .with(planner, move |planner| {
-                planner.verification(&listing, inspection, &survey, outdated.as_ref(), has_other_rows)
+                planner.verification(&listing, inspection, &survey, unread.as_ref(), has_other_rows)
             })
             .await?;
         let entry = match planned {
