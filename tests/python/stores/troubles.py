@@ -121,6 +121,28 @@ def expired_keys(store: Store, folder: Path) -> None:
         require("ATTEMPTS_EXHAUSTED" not in said, f"{step}: {said}")
 
 
+def renewed_keys(store: Store, folder: Path) -> None:
+    """Each file is one batch, and the keys expire between the two."""
+    content = parquet(random_rows(33 << 20, 1))
+    for day in range(2):
+        store.put(f"{SOURCES}/t/dt={day}/0.parquet", content, DAY_SECONDS)
+    (folder / "policy.yaml").write_text("run: { maxParallel: 1 }")
+    data = f"new/{folder.name}/db/t/data"
+    store.fault = lambda request: refusal(400, "ExpiredToken") if is_source_read(request) and store.keys(data) else None
+    code, said = copy(store, folder, KEYS, "--policy", "policy.yaml")
+    require(code == 3, said)
+    finished = store.keys(data)
+    require(len(finished) == 1, f"the first command wrote {finished}")
+
+    store.fault = None
+    store.take_log()
+    code, said = copy(store, folder, KEYS, "--policy", "policy.yaml")
+    require(code == 0, said)
+    require(set(finished) < set(store.keys(data)), f"{finished} is not among {store.keys(data)}")
+    read = store.log.of(below=SOURCES).read()
+    require(read < 1.1 * len(content), f"the second command read {read} bytes")
+
+
 def login(store: Store, folder: Path) -> None:
     add_days(store, "t", 1)
     store.fault = lambda request: Response(401) if request.key.startswith("v1/") else None
@@ -131,6 +153,6 @@ def login(store: Store, folder: Path) -> None:
 
 
 if __name__ == "__main__":
-    stories = {story.__name__: story for story in (rate_limit, key_program, expired_keys, login)}
+    stories = {story.__name__: story for story in (rate_limit, key_program, expired_keys, renewed_keys, login)}
     with tempfile.TemporaryDirectory(prefix="skein-trouble-") as temporary, Store() as stand_in:
         stories[sys.argv[2]](stand_in, Path(temporary))

@@ -55,6 +55,11 @@ fn expired_keys_are_named_at_every_step_of_a_copy() {
 }
 
 #[test]
+fn a_copy_continues_from_its_batches_with_renewed_keys() {
+    trouble("renewed_keys");
+}
+
+#[test]
 fn a_catalog_that_needs_a_login_says_so_at_once() {
     trouble("login");
 }
