@@ -127,15 +127,10 @@ impl Worker {
 
     /// See [`SecondNode::unshared_source`].
     pub(super) async fn unshared_source(&self, sources: SourceTables) -> Result<Option<Problem>, WorkError> {
-        let team = self
-            .core
-            .ledger
-            .read(|state| Some(state.record_of(state.migration(self.context.id)?)?.policy.owner.clone()));
+        let migration = self.migration()?;
+        let team = self.core.ledger.read(|state| Some(state.record_of(&migration)?.policy.owner.clone()));
         // The final proof will need every node. Waiting for them now keeps the writers from being stopped in vain.
-        let is_cutting_over = self.core.ledger.read(|state| {
-            let cutover = state.migration(self.context.id).and_then(|migration| state.cutover_of(migration));
-            cutover.is_some_and(|cutover| cutover.step == CutoverStep::Verify)
-        });
+        let is_cutting_over = self.cutover_step(&migration) == Some(CutoverStep::Verify);
         let confirmation = if is_cutting_over { Confirmation::Unanimous } else { Confirmation::IfAvailable };
         let sources = sources.aside(self.context.has_swapped_names);
         Ok(Box::pin(self.second_node(confirmation).unshared_source(team.unwrap_or_default(), sources)).await?)
