@@ -22,6 +22,8 @@ use super::hive::{DeclaredFolder, METADATA_LOCATION, TableLocator};
 use super::{ConnectionStorage, links, outermost};
 use crate::HiveSource;
 use crate::delta::footprint::LoggedFiles;
+use crate::description::metastore::AskedPartitions;
+use crate::hive::Origin;
 use crate::listing::MAX_OBJECTS;
 use crate::location::names::LOG_FOLDER;
 use crate::location::side_files::SideFile;
@@ -61,9 +63,17 @@ pub(super) fn of_hive_table(
     request: &ContentsRequest,
 ) -> Result<SourceContents, Failure> {
     let dataset = &request.dataset;
-    let (description, described_by) = match source.told(dataset, false, &PartitionScope::All) {
+    let is_hive_metastore = matches!(&source.origin, Origin::Metastore(metastore) if metastore.glue.is_none());
+    let mut entry = None;
+    let (description, described_by) = match source.entry(dataset, AskedPartitions { scope: &PartitionScope::All, window: None }) {
         Err(failure) if failure.code() == Code::NotFound => (None, DescribedBy::Footers),
-        told => told?,
+        found => {
+            let found = found?;
+            if is_hive_metastore {
+                entry = found.as_ref().map(|found| found.table.as_source());
+            }
+            source.described(dataset, found, false)?
+        }
     };
     let described = description.as_ref().and_then(|description| description.tables.get(dataset));
     let described = described.filter(|table| !table.properties.contains_key(METADATA_LOCATION));
@@ -77,6 +87,7 @@ pub(super) fn of_hive_table(
     };
     let mut contents = SourceContents {
         members,
+        entry,
         has_table: described.is_some() || !declared.is_empty(),
         is_relocated: declared.iter().any(|folder| folder.original.is_some()),
         ..list(&locator, storage, request, &declared).map_err(failed)?

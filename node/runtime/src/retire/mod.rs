@@ -158,7 +158,7 @@ pub async fn facts(
             listing: None,
         };
         let team = team_of(core, table);
-        match read_source(core, &team, contents.clone(), usual.clone(), purpose, &mut facts).await {
+        match read_source(core, &team, contents.clone(), usual.clone(), &mut facts).await {
             Err(failure) if failure.class == Class::Permanent => facts.unreadable = Some(failure.problem),
             outcome => outcome?,
         }
@@ -168,7 +168,7 @@ pub async fn facts(
             let source_name = backup_name(&source.dataset);
             let contents = ContentsRequest { dataset: source_name.clone(), ..contents };
             let mut renamed = HandoverFacts { source_name, naming: EntryNaming::SetAside, ..facts.clone() };
-            match read_source(core, &team, contents, usual, purpose, &mut renamed).await {
+            match read_source(core, &team, contents, usual, &mut renamed).await {
                 Err(failure) if failure.class == Class::Permanent => renamed.unreadable = Some(failure.problem),
                 outcome => outcome?,
             }
@@ -205,17 +205,16 @@ async fn read_source(
     team: &str,
     contents: ContentsRequest,
     usual: ListRequest,
-    purpose: FactsFor,
     facts: &mut HandoverFacts,
 ) -> Result<(), Failure> {
     core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
-    // Only the statements depend on the kind of the entry.
-    if purpose != FactsFor::Probation {
-        facts.entry = change_entry(core, facts, EntryChange::Read).await?;
-    }
     let request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
     let contents = ContentsRequest { listing: Some(request.clone()), ..contents };
     facts.contents = core.act(|plane| plane.source_contents(contents)).await?;
+    facts.entry = match facts.contents.entry {
+        Some(entry) => entry,
+        None => change_entry(core, facts, EntryChange::Read).await?,
+    };
     facts.listing = facts.contents.listing.take();
     if facts.listing.is_none() && facts.contents.can_be_listed() {
         facts.listing = Some(crate::published::listing::list(core, team, request).await?);

@@ -136,6 +136,8 @@ pub struct ContentsRequest {
 pub struct SourceContents {
     /// Whether the connection has a table of the source's name and kind.
     pub has_table: bool,
+    /// Its entry, if a Hive Metastore has just described it. Otherwise the caller must ask for it separately.
+    pub entry: Option<super::SourceEntry>,
     /// Whether the connection's `locations` has it read from a copy.
     pub is_relocated: bool,
     /// The folders of the table and its partitions. None is inside another.

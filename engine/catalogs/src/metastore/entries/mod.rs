@@ -67,11 +67,7 @@ pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -
     let apply = || {
         let mut session = Session::pooled(metastore.service())?;
         let source = session.table_of(catalog, &request.dataset)?;
-        let entry = match source.as_ref().filter(|table| !table.properties.contains_key("metadata_location")) {
-            None => SourceEntry::Missing,
-            Some(table) if is_external(table) && !is_set(table, "external.table.purge") => SourceEntry::KeepsFiles,
-            Some(_) => SourceEntry::OwnsFiles,
-        };
+        let entry = source.as_ref().map_or(SourceEntry::Missing, Table::as_source);
         let renames = match &request.change {
             EntryChange::Read => Vec::new(),
             EntryChange::Drop(identity) => {
@@ -96,6 +92,19 @@ pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -
         EntryError::Refused(why) => refused(why),
         EntryError::Metastore(error) => error.into_failure(),
     })
+}
+
+impl Table {
+    /// The effect of dropping this entry, if it is that of a source.
+    pub fn as_source(&self) -> SourceEntry {
+        if self.properties.contains_key("metadata_location") {
+            SourceEntry::Missing
+        } else if is_external(self) && !is_set(self, "external.table.purge") {
+            SourceEntry::KeepsFiles
+        } else {
+            SourceEntry::OwnsFiles
+        }
+    }
 }
 
 fn is_set(table: &Table, property: &str) -> bool {

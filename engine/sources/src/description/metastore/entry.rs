@@ -13,7 +13,7 @@ use crate::description::TableDescription;
 /// A table as a metastore has it, with the partitions that were asked for.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct TableEntry {
-    pub(super) table: Table,
+    pub(crate) table: Table,
     pub(super) acid: Option<AcidState>,
     pub(super) partitions: Vec<PlacedPartition>,
     pub(super) unasked: UnaskedPartitions,

@@ -40,7 +40,7 @@ use unasked::PartitionChoice;
 
 /// Sessions that read all tables at once. Each table takes several calls, which mostly wait for the network.
 const SESSIONS: usize = 8;
-const TABLES_PER_SESSION: usize = 16;
+const TABLES_PER_WAVE: usize = 128;
 
 /// A metastore as a source of descriptions.
 #[derive(Debug)]
@@ -168,8 +168,8 @@ impl MetastoreTables {
             return glue.visit_tables(self.config.hive_version, each);
         }
         let names = Vec::from_iter(self.names()?);
-        for wave in names.chunks(SESSIONS * TABLES_PER_SESSION) {
-            let shares: Vec<_> = wave.chunks(TABLES_PER_SESSION).collect();
+        for wave in names.chunks(TABLES_PER_WAVE) {
+            let shares: Vec<_> = wave.chunks(wave.len().div_ceil(SESSIONS)).collect();
             for share in on_threads(shares.len(), &|number| self.read_tables(shares[number])) {
                 for (name, table) in share? {
                     each(name, table)?;
@@ -205,7 +205,7 @@ impl MetastoreTables {
         if !table.partition_columns.is_empty() {
             let mut own = Own::of(&table.storage, &table.properties, self.config.hive_version);
             let asked = TableName::new(in_catalog(catalog, &name.database), &name.table);
-            session.partitions(&asked, |_| true, |partition| partitions.push(own.place(partition)))?;
+            session.all_partitions(&asked, |partition| partitions.push(own.place(partition)))?;
         }
         Ok(Some(description(table, partitions)))
     }
