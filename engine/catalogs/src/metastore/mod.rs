@@ -178,7 +178,8 @@ impl Session {
     pub fn all_partitions(&mut self, name: &TableName, each: impl FnMut(Partition)) -> Result<(), MetastoreError> {
         let arguments = naming(name, [(3, Value::Short(FEW_PARTITIONS.into()))]);
         let first = self.call("get_partitions", &arguments, None, TType::List, |input| {
- wire::list(input, TType::Struct, objects::partition) });
+            wire::list(input, TType::Struct, objects::partition)
+        });
         match first {
             Ok(all) if all.len() < usize::from(FEW_PARTITIONS) => all.into_iter().for_each(each),
             Ok(_) | Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => {

@@ -271,7 +271,9 @@ fn twenty_thousand_partitions_come_in_forty_pages() {
 #[test]
 fn all_partitions_take_one_call_unless_its_answer_may_be_incomplete() {
     const PAGED: &[&str] = &["get_partitions", "get_partition_names", "get_partitions_by_names"];
-    for (count, is_known, expected) in [(99, true, &PAGED[..1]), (100, true, PAGED), (130, true, PAGED), (3, false, PAGED)] {
+    for (count, is_known, expected) in
+        [(99, true, &PAGED[..1]), (100, true, PAGED), (130, true, PAGED), (3, false, PAGED)]
+    {
         let names: Vec<String> = (0..count).map(|number| format!("k={number}")).collect();
         let (asked, calls) = std::sync::mpsc::channel();
         let stored = names.clone();

@@ -65,16 +65,17 @@ pub(super) fn of_hive_table(
     let dataset = &request.dataset;
     let is_hive_metastore = matches!(&source.origin, Origin::Metastore(metastore) if metastore.glue.is_none());
     let mut entry = None;
-    let (description, described_by) = match source.entry(dataset, AskedPartitions { scope: &PartitionScope::All, window: None }) {
-        Err(failure) if failure.code() == Code::NotFound => (None, DescribedBy::Footers),
-        found => {
-            let found = found?;
-            if is_hive_metastore {
-                entry = found.as_ref().map(|found| found.table.as_source());
+    let (description, described_by) =
+        match source.entry(dataset, AskedPartitions { scope: &PartitionScope::All, window: None }) {
+            Err(failure) if failure.code() == Code::NotFound => (None, DescribedBy::Footers),
+            found => {
+                let found = found?;
+                if is_hive_metastore {
+                    entry = found.as_ref().map(|found| found.table.as_source());
+                }
+                source.described(dataset, found, false)?
             }
-            source.described(dataset, found, false)?
-        }
-    };
+        };
     let described = description.as_ref().and_then(|description| description.tables.get(dataset));
     let described = described.filter(|table| !table.properties.contains_key(METADATA_LOCATION));
     let mut locator = TableLocator::new(source);

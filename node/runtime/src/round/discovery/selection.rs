@@ -56,11 +56,12 @@ pub async fn sources(
         return Ok(included);
     }
     let outputs = &core.ledger.read(|state| PolicyOutputs::of(state, policy, &included));
-    let judged = stream::iter(included).map(|table| async move {
-        let is_source = known.contains(&table) || !is_output(core, policy, outputs, &table).await?;
-        Ok::<_, Failure>(is_source.then_some(table))
+    let judged = stream::iter(included).map(|table| {
+        core.budget.run_for_caller(&policy.spec.source.connection, async move {
+            let is_source = known.contains(&table) || !is_output(core, policy, outputs, &table).await?;
+            Ok::<_, Failure>(is_source.then_some(table))
+        })
     });
-    let judged = judged.map(|work| core.budget.run_for_caller(&policy.spec.source.connection, work));
     let sources: Vec<Option<TableName>> =
         judged.buffered(core.budget.size()).try_collect().await.map_err(|failure| failure.problem)?;
     Ok(sources.into_iter().flatten().collect())
