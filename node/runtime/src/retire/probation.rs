@@ -106,7 +106,8 @@ pub(crate) async fn watch(core: Arc<Core>) {
         }
         let due = core.ledger.read(|state| listings.take_due(&core, state));
         let check = async |table: Migration| {
-            let work = core.budget.run(&table.target_connection, check(&core, &table));
+            let source = core.ledger.read(|state| Some(state.version_of(&table)?.source_connection.clone()));
+            let work = core.budget.run(source.as_ref().unwrap_or(&table.target_connection), check(&core, &table));
             if let Some(Err(error)) = core.while_qualified(&table.policy, work).await {
                 tracing::warn!(migration = %table.id, %error, "a table on probation cannot be checked now");
             }
