@@ -134,3 +134,44 @@ impl Files {
         self.kept.as_ref().is_some_and(|kept| kept.keeps == which)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LOCATION: &str = "s3://lake/data/0.parquet";
+
+    fn download(files: &Files, bytes: u64) {
+        files.keep_download(LOCATION, &Opened::loaded(vec![0; bytes as usize].into()));
+    }
+
+    #[test]
+    fn a_download_serves_only_the_lake_reads_of_its_own_job() {
+        let files = Files::new(Arc::default());
+        let is_kept = || files.sharing_job_downloads().kept(LOCATION).is_some();
+        let job = ActivityGauge::for_job();
+        job.within(|| download(&files.sharing_job_downloads(), 10));
+        assert!(job.within(is_kept));
+        assert!(job.within(|| files.kept(LOCATION)).is_none(), "a caller that has not asked for them");
+        assert!(!ActivityGauge::for_job().within(is_kept));
+        assert!(!is_kept());
+
+        let downloads = Arc::downgrade(&job.within(KeptFiles::of_job).unwrap());
+        drop(job);
+        assert!(downloads.upgrade().is_none());
+    }
+
+    #[test]
+    fn a_job_keeps_no_upload_no_oversized_file_and_none_that_is_gone() {
+        ActivityGauge::for_job().within(|| {
+            let files = Files::new(Arc::default()).sharing_job_downloads();
+            files.keep_upload(LOCATION, b"rows");
+            assert!(files.kept(LOCATION).is_none());
+            download(&files, JOB_BYTES);
+            assert!(files.kept(LOCATION).is_none());
+            download(&files, 10);
+            KeptFiles::of_job().unwrap().remove_if_outdated(LOCATION, None);
+            assert!(files.kept(LOCATION).is_none());
+        });
+    }
+}
