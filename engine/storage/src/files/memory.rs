@@ -33,6 +33,7 @@ enum Keeps {
 pub(super) struct KeptFiles {
     keeps: Keeps,
     budgets: Vec<Arc<Budget>>,
+    /// By their [published](Files::published) locations, because Azure has several spellings for one file.
     files: Mutex<BTreeMap<String, (Opened, Vec<Reservation>)>>,
 }
 
@@ -108,7 +109,7 @@ impl Files {
     }
 
     pub(super) fn kept(&self, location: &str) -> Option<Opened> {
-        self.kept.as_ref()?.get(location)
+        self.kept.as_ref()?.get(&self.published(location))
     }
 
     pub(super) fn keep_upload(&self, location: &str, bytes: &[u8]) {
@@ -126,7 +127,7 @@ impl Files {
 
     pub(super) fn keep(&self, location: &str, file: Opened) {
         if let Some(kept) = &self.kept {
-            kept.insert(location, file);
+            kept.insert(&self.published(location), file);
         }
     }
 

@@ -372,7 +372,7 @@ impl Files {
             self.objects.head(&self.objects.object(location)?).map(|found| Stat::of(&found))
         };
         if let Some(downloads) = memory::KeptFiles::of_job() {
-            downloads.remove_if_outdated(location, found.as_ref().ok());
+            downloads.remove_if_outdated(&self.published(location), found.as_ref().ok());
         }
         found
     }

@@ -93,7 +93,7 @@ pub fn stage_round(files: &Files, request: &StageRequest, on: &SnapshotBase) -> 
     in_force.extend(
         edits::properties(request, &metadata).into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())),
     );
-    let mut footers = Footers::new(files, request);
+    let mut footers = Footers::new(files);
     for chunk in request.files.chunks(most) {
         snapshot.write(&footers.entries(&snapshot.shape, WriteProperties(&in_force), chunk)?)?;
     }
@@ -149,7 +149,7 @@ pub fn stage_round(files: &Files, request: &StageRequest, on: &SnapshotBase) -> 
         updates.push(json!({"action": "set-statistics", "snapshot-id": header.snapshot_id, "statistics": entry}));
     }
     let version = TargetVersion { snapshot: Some(header.snapshot_id), schema, ..base.version };
-    let findings = footers.finish(|| Ok(updated(&metadata, &base.metadata_location, &updates)?.metadata))?;
+    let findings = footers.findings;
     Ok(StagedMetadata { findings, ..StagedRound { table, base: base.clone(), version, marker, updates }.into() })
 }
 

@@ -5,16 +5,10 @@
 
 use std::io::ErrorKind;
 
-use iceberg::spec::TableMetadata;
-use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::{self, OrFailure};
 use skein_engine_storage::files::{Files, Opened, WantedFile};
 use skein_engine_storage::fingerprint::Identity;
-use skein_model::connection::is_object;
-use skein_model::data_plane::{
-    CheckedFiles, Failure, FileReading, StageRequest, StagedFile, StagedKind, smallest_partition,
-};
-use skein_model::plan::PlanTarget;
+use skein_model::data_plane::{CheckedFiles, Failure, FileReading, StagedFile, StagedKind};
 use skein_model::plan::write_properties::WriteProperties;
 use skein_model::problem::Code;
 use skein_model::sums::Sum128;
@@ -23,32 +17,19 @@ use crate::iceberg::adopted;
 use crate::iceberg::manifest::Entry;
 use crate::iceberg::names::table_place;
 use crate::iceberg::partition::partition_of;
-use crate::iceberg::read::{PartitionReader, other_content, staged_file_changed};
+use crate::iceberg::read::{other_content, staged_file_changed};
 use crate::iceberg::schema::TableShape;
 use crate::iceberg::statistics::{self, FileStatistics};
-
-/// Small files that stay in memory until the metadata exists through which their rows are counted.
-const MOST_HELD_FILES: usize = 16;
 
 /// Reads the footers of one staging.
 pub(in crate::iceberg) struct Footers<'a> {
     files: &'a Files,
-    target: &'a PlanTarget,
-    findings: CheckedFiles,
-    /// The first files of the partition that the validation reads through a filter.
-    filtered: Vec<&'a StagedFile>,
-    /// Those of them that have come whole and intact.
-    held: Vec<(&'a StagedFile, Opened)>,
+    pub(in crate::iceberg) findings: CheckedFiles,
 }
 
 impl<'a> Footers<'a> {
-    pub(in crate::iceberg) fn new(files: &'a Files, request: &'a StageRequest) -> Self {
-        let target = &request.plan.target;
-        let mut filtered = Vec::new();
-        if is_object(&target.location) && !target.partitioning.is_empty() {
-            filtered.extend(smallest_partition(&request.files).into_iter().take(MOST_HELD_FILES));
-        }
-        Self { files, target, findings: CheckedFiles::default(), filtered, held: Vec::new() }
+    pub(in crate::iceberg) fn new(files: &'a Files) -> Self {
+        Self { files, findings: CheckedFiles::default() }
     }
 
     /// The entries of one manifest. It fails for a file that lacks its recorded length or row count.
@@ -56,7 +37,7 @@ impl<'a> Footers<'a> {
         &mut self,
         shape: &TableShape,
         properties: WriteProperties<'_>,
-        chunk: &'a [StagedFile],
+        chunk: &[StagedFile],
     ) -> Result<Vec<Entry>, Failure> {
         let written = chunk.iter().filter(|file| file.adopted.is_none());
         let ahead = self.files.reading(written.map(|file| WantedFile::footer(&file.location)));
@@ -90,7 +71,7 @@ impl<'a> Footers<'a> {
         &mut self,
         from: &Files,
         shape: &TableShape,
-        file: &'a StagedFile,
+        file: &StagedFile,
         place: &str,
     ) -> Result<FileStatistics, Failure> {
         let opened = from.open(place).map_err(|error| match error.kind() {
@@ -106,11 +87,11 @@ impl<'a> Footers<'a> {
         if statistics.rows != file.rows {
             return Err(changed(file, &format!("it has {} rows instead of {}", statistics.rows, file.rows)));
         }
-        self.note_findings(file, opened)?;
+        self.note_findings(file, &opened)?;
         Ok(statistics)
     }
 
-    fn note_findings(&mut self, file: &'a StagedFile, opened: Opened) -> Result<(), Failure> {
+    fn note_findings(&mut self, file: &StagedFile, opened: &Opened) -> Result<(), Failure> {
         let Some(stat) = opened.stat() else { return Ok(()) };
         let stamp = Identity::from(stat.clone()).stamp();
         self.findings.present_stamps.insert(file.location.clone(), stamp.clone());
@@ -119,36 +100,13 @@ impl<'a> Footers<'a> {
             return Ok(());
         }
         let (_, hash) = opened.hash().or_failure("reading a staged file", &file.location)?;
-        if hash != file.content {
-            self.findings.readings.insert(file.location.clone(), FileReading::Damaged(other_content(file, hash)));
-            return Ok(());
-        }
-        self.findings.readings.insert(file.location.clone(), FileReading::Read { stamp, rows: None });
-        if self.filtered.iter().any(|filtered| filtered.location == file.location) {
-            self.held.push((file, opened));
-        }
+        let reading = if hash == file.content {
+            FileReading::Read { stamp, rows: None }
+        } else {
+            FileReading::Damaged(other_content(file, hash))
+        };
+        self.findings.readings.insert(file.location.clone(), reading);
         Ok(())
-    }
-
-    /// Counts the rows of the held files as a check batch would. `metadata` gives the table as it will be.
-    pub(in crate::iceberg) fn finish(
-        mut self,
-        metadata: impl FnOnce() -> Result<TableMetadata, Failure>,
-    ) -> Result<CheckedFiles, Failure> {
-        if let Some((first, _)) = self.held.first()
-            && let Some(reader) = PartitionReader::new(self.target, &first.partition)?
-        {
-            let metadata = metadata()?;
-            for (file, opened) in &self.held {
-                let location = self.files.published(&file.location);
-                let mut scan = reader.scan(&self.files.with_open_file(&location, opened), &metadata)?;
-                let (rows, strangers) = reader.count(scan.over(vec![location]), &Cancel::default())?;
-                if strangers == 0 {
-                    self.findings.partition_rows.insert(file.location.clone(), rows);
-                }
-            }
-        }
-        Ok(self.findings)
     }
 }
 

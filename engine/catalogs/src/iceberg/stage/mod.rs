@@ -19,7 +19,6 @@ use super::manifest::{self, Entry, Listed};
 use super::metadata::{FIRST_SEQUENCE_NUMBER, MetadataPart, SnapshotPart, document};
 use super::names::MetadataNames;
 use super::schema::TableShape;
-use super::table::parse;
 use super::value;
 pub(super) use footers::Footers;
 
@@ -59,7 +58,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedMetadata, Fa
         files.note_durable(&written.location);
     }
 
-    let mut footers = Footers::new(files, request);
+    let mut footers = Footers::new(files);
     let mut manifests = Vec::new();
     for (number, chunk) in request.files.chunks(entries_per_manifest(plan)).enumerate() {
         let path = names.manifest(number);
@@ -102,7 +101,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedMetadata, Fa
         pending.write()?;
         metadata = with_distinct_counts(files, &metadata, names.statistics())?;
     }
-    let findings = footers.finish(|| parse(names.place(), &metadata))?;
+    let findings = footers.findings;
     let metadata_hash = Hash256::of(&metadata);
     let version = if request.is_draft { folder::next_version(files, &names)? } else { None };
     let (metadata_location, draft) = match version {

@@ -125,7 +125,7 @@ impl Files {
             let shared = Bytes::copy_from_slice(&content);
             self.metadata_cache().insert(location, shared.clone());
             if let Some(downloads) = KeptFiles::of_job() {
-                downloads.insert(location, Opened::loaded(shared));
+                downloads.insert(&self.published(location), Opened::loaded(shared));
             }
         }
         Ok(content)
@@ -135,13 +135,13 @@ impl Files {
     pub fn forget_download(&self, location: &str) {
         self.metadata_cache().remove(location);
         if let Some(downloads) = KeptFiles::of_job() {
-            downloads.remove(location);
+            downloads.remove(&self.published(location));
         }
     }
 
     fn cached(&self, location: &str) -> Option<Bytes> {
         if is_cacheable(location)
-            && let Some(file) = KeptFiles::of_job().and_then(|downloads| downloads.get(location))
+            && let Some(file) = KeptFiles::of_job().and_then(|downloads| downloads.get(&self.published(location)))
         {
             return file.range(0..file.length()).ok();
         }
