@@ -71,7 +71,7 @@ pub use migrations::evidence_rows::{EvidenceRows, SkippedComparisons, accounts};
 pub use migrations::missing_rows::MissingRows;
 pub use migrations::revert::{OtherTables, RevertRequest, RevertTable, RevertView};
 pub use migrations::rounds::{
-    BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRemoval, RoundRow, RoundsQuery, SyncRequest,
+    BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRemoval, RoundRow, RoundsQuery, SyncRequest, UnchangedTable,
 };
 pub use migrations::traffic::{ConnectionTraffic, TrafficReport};
 pub use migrations::verification::{RollbackPreview, RollbackRequest, VerificationStatus, VerifyRequest};

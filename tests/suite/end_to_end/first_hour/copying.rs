@@ -95,6 +95,8 @@ fn a_second_run_records_nothing_for_an_unchanged_table_and_notices_each_change()
         (syncs.collect::<Vec<_>>(), answer)
     };
     let (_, first) = copy(0);
+    std::fs::create_dir_all(world.root().join("catalog")).unwrap();
+    std::os::unix::fs::symlink(world.lake().join("catalog.db"), world.root().join("catalog/catalog.db")).unwrap();
     let (syncs, second) = copy(0);
     assert_eq!(syncs, [0, 0, 0, 0]);
     for table in 0..names.len() {
@@ -112,6 +114,17 @@ fn a_second_run_records_nothing_for_an_unchanged_table_and_notices_each_change()
     assert_eq!(world.outside(&["count", "a.grown", "id >= 1"]), 4);
     assert_eq!(world.outside(&["count", "a.truncated", "id >= 1"]), 2);
     assert_eq!(copy(0).0, [1, 1, 0, 1], "a table that has had a round is compared with its listing");
+}
+
+#[test]
+fn a_second_run_that_finds_no_change_counts_every_table_and_repeats_its_omissions() {
+    let world = World::with(&[("a.db/a/x", FEW), ("a.db/b/x", FEW), ("a.db/c/x", FEW), ("a.db/c/_old/y", FEW)]);
+    let copy = || shell(world.root(), "skein copy legacy/warehouse new").ended_with(0).stdout;
+    copy();
+    let said = copy();
+    for part in ["3 tables are published: 9 rows", "omitted from a.c", "read a.a with"] {
+        assert!(said.contains(part), "{part}: {said}");
+    }
 }
 
 #[test]

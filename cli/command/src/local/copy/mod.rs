@@ -34,7 +34,7 @@ use crate::input::on_interrupt;
 use crate::output::{self, note};
 use earlier::OtherRules;
 use overlap::Overlap;
-use recheck::Rechecks;
+use recheck::{Rechecks, Unchanged};
 use result::CopiedTable;
 
 /// A policy that names so many tables stays within the size limit of documents.
@@ -200,7 +200,7 @@ impl CopyJob<'_> {
         let alike: BTreeSet<&TableName> = alike.map(|table| &table.row.dataset).collect();
         let applied = excluding(&answered, sharing.foreign.keys().filter(|table| !alike.contains(table)))?;
         let published = with_selected_source(&node.client, &policy, published)?;
-        let mut unchanged = BTreeSet::new();
+        let mut unchanged = Unchanged::new();
         if !self.arguments.anew && !self.arguments.verify {
             // The node judges by the policy of the last command, which holds only for the tables with this one's settings.
             let asked: Vec<_> = published.iter().map(|row| row.id).filter(|id| alike_ids.contains(id)).collect();
@@ -240,10 +240,10 @@ impl CopyJob<'_> {
         client: &Client,
         ledger: &LedgerFolder,
         mut published: Vec<MigrationRow>,
-        unchanged: &BTreeSet<MigrationId>,
+        unchanged: &Unchanged,
     ) -> Result<(Rechecks, Vec<UnusedMask>)> {
         let Self { arguments, connections, policy, settings, .. } = self;
-        published.retain(|row| !unchanged.contains(&row.id));
+        published.retain(|row| !unchanged.contains_key(&row.id));
         if arguments.anew && !published.is_empty() {
             anew::check_plans(client, ledger, &published, connections, policy, settings)?;
             let (same, moved): (Vec<_>, Vec<_>) =
@@ -253,12 +253,12 @@ impl CopyJob<'_> {
         } else if !published.is_empty() {
             anew::roll_back(client, &anew::erased(client, published)?, "gone from the target, and copied again")?;
             let mut kept = selected(client, policy)?;
-            kept.retain(|row| is_published(row) && !unchanged.contains(&row.id));
+            kept.retain(|row| is_published(row) && !unchanged.contains_key(&row.id));
             earlier::check_reading(client, &kept, connections, policy)?;
         }
         let Copied { earlier, unused_masks } = copy(client, ledger, self)?;
         let mut rechecks = recheck::run(client, earlier, unchanged, arguments.verify)?;
-        if rechecks.keys().all(|id| unchanged.contains(id)) {
+        if rechecks.keys().all(|id| unchanged.contains_key(id)) {
             return Ok((rechecks, unused_masks));
         }
         let gone = anew::gone(client, selected(client, policy)?)?;
@@ -326,7 +326,7 @@ impl CopyJob<'_> {
         let published = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
         // The ledger's own command finishes this work if it is interrupted.
         let job = CopyJob { source: &overlap.source, policy: &policy, applied: &policy, ..self };
-        let (rechecks, _) = job.update(&node.client, &overlap.ledger, published, &BTreeSet::new())?;
+        let (rechecks, _) = job.update(&node.client, &overlap.ledger, published, &Unchanged::new())?;
         let tables = result::gather(&node.client, &overlap.ledger.path, &selected(&node.client, &policy)?, rechecks)?;
         node.stop().map(|()| tables)
     }

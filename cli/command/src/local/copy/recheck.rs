@@ -1,6 +1,6 @@
 //! The part of `copy` for tables that an earlier command published: syncs, verifies and repairs them, and records what was checked.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use anyhow::Result;
 use itertools::Itertools;
@@ -9,7 +9,7 @@ use skein_ledger::Phase;
 use skein_ledger::tasks::Comparison;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::note::{Note, Notes};
-use skein_protocol::api::{MigrationRow, RoundRow, SyncRequest, VerifyRequest};
+use skein_protocol::api::{MigrationRow, RoundRow, SyncRequest, UnchangedTable, VerifyRequest};
 
 use crate::client::Client;
 use crate::commands::migrations::rounds;
@@ -44,21 +44,25 @@ pub(super) struct Recheck {
     /// The rounds that have removed rows.
     #[serde(skip)]
     pub(super) removals: Vec<RoundRow>,
+    /// Whether the table has not changed, and its report has nothing that the result would mention.
+    #[serde(skip)]
+    pub(super) is_unremarkable: bool,
     /// The notes of its rounds, sorted by their sentences.
     #[serde(flatten)]
     pub(super) notes: Notes,
 }
 
 pub(super) type Rechecks = BTreeMap<MigrationId, Recheck>;
+pub(super) type Unchanged = BTreeMap<MigrationId, UnchangedTable>;
 
 /// Those of these tables in which the node finds no change on either side. Asking records nothing.
-pub(super) fn unchanged(client: &Client, tables: &[MigrationId]) -> Result<BTreeSet<MigrationId>> {
-    let mut unchanged = BTreeSet::new();
+pub(super) fn unchanged(client: &Client, tables: &[MigrationId]) -> Result<Unchanged> {
+    let mut unchanged = Unchanged::new();
     let mut progress = Progress::new();
     for (number, part) in tables.chunks(TABLES_PER_SEARCH).enumerate() {
         progress.show_share((number * TABLES_PER_SEARCH) as u64, tables.len() as u64, "looking for changes");
-        let found: Vec<MigrationId> = client.post("/v1/unchanged", &SyncRequest { migrations: part.to_vec() })?;
-        unchanged.extend(found);
+        let found: Vec<UnchangedTable> = client.post("/v1/unchanged", &SyncRequest { migrations: part.to_vec() })?;
+        unchanged.extend(found.into_iter().map(|table| (table.migration, table)));
     }
     progress.end("");
     Ok(unchanged)
@@ -68,18 +72,19 @@ pub(super) fn unchanged(client: &Client, tables: &[MigrationId]) -> Result<BTree
 pub(super) fn run(
     client: &Client,
     mut tables: Vec<MigrationRow>,
-    unchanged: &BTreeSet<MigrationId>,
+    unchanged: &Unchanged,
     reads_rows: bool,
 ) -> Result<Rechecks> {
     let begin = |row: &MigrationRow| Recheck {
         target: row.target.clone(),
-        checked: if unchanged.contains(&row.id) { Checked::Metadata } else { Checked::Failed },
+        checked: if unchanged.contains_key(&row.id) { Checked::Metadata } else { Checked::Failed },
         events: Vec::new(),
         removals: Vec::new(),
+        is_unremarkable: unchanged.get(&row.id).is_some_and(|table| !table.may_have_remarks),
         notes: Default::default(),
     };
     let mut rechecks: Rechecks = tables.iter().map(|row| (row.id, begin(row))).collect();
-    tables.retain(|row| !unchanged.contains(&row.id));
+    tables.retain(|row| !unchanged.contains_key(&row.id));
     let rounds_before = rounds::round_counts(&tables);
     let (mut open, answer) = rounds::request(client, tables, true)?;
     for row in &open {
@@ -159,8 +164,14 @@ mod tests {
     fn the_notes_of_rounds_are_a_sorted_list_of_sentences_in_json() {
         let notes = ["b", "a"].into_iter().map(|text| Warning::Other { text: text.to_owned() }).collect();
         let target = TableName::new("db", "a");
-        let recheck =
-            Recheck { target, checked: Checked::Rows, events: Vec::new(), removals: Vec::new(), notes: sorted(notes) };
+        let recheck = Recheck {
+            target,
+            checked: Checked::Rows,
+            events: Vec::new(),
+            removals: Vec::new(),
+            is_unremarkable: false,
+            notes: sorted(notes),
+        };
         assert_eq!(serde_json::to_value(&recheck).unwrap()["notes"], json!(["warning: a", "warning: b"]));
     }
 }

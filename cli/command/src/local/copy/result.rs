@@ -6,10 +6,11 @@ use anyhow::Result;
 use serde_json::json;
 use skein_decisions::verify::VerificationReport;
 use skein_ledger::Phase;
+use skein_model::evidence::TableEvidence;
 use skein_model::ids::TableName;
 use skein_model::plan::PlanSource;
 use skein_model::plan::trial::Scan;
-use skein_model::problem::Code;
+use skein_model::problem::{Code, Problem};
 use skein_model::source::with_window;
 use skein_policy::UnusedMask;
 use skein_protocol::api::{Condition, MigrationRow, PlannedDataset, Report};
@@ -32,7 +33,9 @@ const PART_LINES: usize = 8;
 
 /// One selected table, at the end of the command.
 pub(super) struct CopiedTable {
-    report: Report,
+    row: MigrationRow,
+    /// Absent if the result needs nothing from it. Reading the reports would be a third of a run that finds no change.
+    report: Option<Report>,
     /// The folder of the ledger that records it.
     ledger: PathBuf,
     /// Present if an earlier command has published it.
@@ -47,18 +50,28 @@ pub(super) struct CopiedTable {
 
 impl CopiedTable {
     pub(super) fn row(&self) -> &MigrationRow {
-        &self.report.migration.row
+        &self.row
+    }
+
+    fn problem(&self) -> Option<&Problem> {
+        self.report.as_ref()?.migration.problem.as_ref()
+    }
+
+    /// The evidence of its first copy, if this command has made that.
+    fn new_evidence(&self) -> Option<&TableEvidence> {
+        self.report.as_ref()?.table.as_ref().filter(|_| self.recheck.is_none())
     }
 
     /// The source, or the target if that has several sources.
     fn name(&self) -> &TableName {
-        if self.report.migration.merged.len() > 1 { &self.row().target } else { &self.row().dataset }
+        let is_merge = self.report.as_ref().is_some_and(|report| report.migration.merged.len() > 1);
+        if is_merge { &self.row().target } else { &self.row().dataset }
     }
 
     /// The table's rows. A first load into an existing table counts only those that it has added.
     fn rows_cell(&self) -> String {
-        match (&self.report.table, self.row().rows, &self.recheck) {
-            (Some(evidence), None, None) if evidence.change.is_some() => format!("+{}", number(evidence.found.rows)),
+        match (self.new_evidence(), self.row().rows) {
+            (Some(evidence), None) if evidence.change.is_some() => format!("+{}", number(evidence.found.rows)),
             _ => self.row().rows_cell(),
         }
     }
@@ -83,7 +96,7 @@ impl CopiedTable {
 
     /// Whether this command has copied it under a policy that compares no checksums.
     fn is_only_counted(&self) -> bool {
-        self.recheck.is_none() && self.report.rows.skipped.checksums
+        self.recheck.is_none() && self.report.as_ref().is_some_and(|report| report.rows.skipped.checksums)
     }
 
     fn removals(&self) -> Vec<TableRemoval> {
@@ -94,7 +107,7 @@ impl CopiedTable {
 
     /// The rows of an existing table that a first load has replaced, and the rows that took their place.
     fn replaced_rows(&self) -> Option<(u64, u64)> {
-        let evidence = self.report.table.as_ref().filter(|_| self.recheck.is_none())?;
+        let evidence = self.new_evidence()?;
         let replaced = evidence.change.as_ref()?.replaced_rows();
         (replaced > 0).then_some((replaced, evidence.found.rows))
     }
@@ -113,15 +126,21 @@ pub(super) fn gather(
     mut rechecks: Rechecks,
 ) -> Result<Vec<CopiedTable>> {
     let mut tables = Vec::new();
+    let mut has_unremarkable = false;
     for row in rows {
-        let report = client.part_of(row.id, "report")?;
         let recheck = rechecks.remove(&row.id);
+        let is_unremarkable = recheck.as_ref().is_some_and(|recheck| recheck.is_unremarkable);
+        // The first of them may be the example of how to read a table.
+        let needs_report = !is_unremarkable || !has_unremarkable || !output::is_text();
+        has_unremarkable |= is_unremarkable;
+        let report: Option<Report> = if needs_report { Some(client.part_of(row.id, "report")?) } else { None };
         let mut is_shared = row.is_change;
         if recheck.as_ref().is_some_and(|recheck| recheck.checked == Checked::Rows) {
             let verified: Option<VerificationReport> = client.part_of(row.id, "verification")?;
             is_shared |= verified.is_some_and(|report| report.has_other_rows);
         }
         tables.push(CopiedTable {
+            row: report.as_ref().map_or(row, |report| &report.migration.row).clone(),
             report,
             ledger: ledger.to_owned(),
             recheck,
@@ -149,7 +168,7 @@ pub(super) fn show(
     let masked_nothing =
         unused_masks.iter().map(|mask| format!("The mask of {} masked nothing: {}.", mask.column, mask.reason()));
     if !output::is_text() {
-        let reports: Vec<_> = tables.iter().map(|table| &table.report).collect();
+        let reports: Vec<_> = tables.iter().flat_map(|table| &table.report).collect();
         let rechecks: Vec<_> = tables.iter().flat_map(|table| &table.recheck).collect();
         let document = json!({
             "tables": reports, "publishedEarlier": rechecks, "removals": removals, "unusedMasks": unused_masks,
@@ -162,7 +181,7 @@ pub(super) fn show(
     }
     let mut caveats: Vec<String> = masked_nothing.chain(removals::verdict(&removals)).collect();
     caveats.extend(replacements(&done));
-    if done.iter().any(|table| !table.report.omissions.is_empty()) {
+    if done.iter().flat_map(|table| &table.report).any(|report| !report.omissions.is_empty()) {
         caveats.push("The notes below list what was omitted or changed in reading.".to_owned());
     }
     let tone = Tone::Attention.unless(caveats.is_empty());
@@ -181,15 +200,16 @@ pub(super) fn show(
     let lines = if stopped.is_empty() { 14 } else { PART_LINES };
     output::print(&output::section(&listing(&done, lines)))?;
     output::print(&output::section(&(remarks(tables, lines) + &understood::layout_warning(&sources))))?;
-    let unusual = done.iter().filter(|table| !table.report.anomalies.causes.is_empty()).map(|table| {
-        let title = format!("anomalies of {}", table.row().target);
-        output::titled(&title, &anomalies::render(&table.report.anomalies, SHOWN_ANOMALIES))
+    let reports = done.iter().flat_map(|table| &table.report);
+    let unusual = reports.filter(|report| !report.anomalies.causes.is_empty()).map(|report| {
+        let title = format!("anomalies of {}", report.migration.row.target);
+        output::titled(&title, &anomalies::render(&report.anomalies, SHOWN_ANOMALIES))
     });
     output::print(&output::limited(PART_LINES, "tables with anomalies", unusual))?;
     if output::is_verbose() {
         output::say(&format!("\nThe node's log is {}\n", folder.join("node.log").display()))?;
     }
-    if let Some(first) = done.first()
+    if let Some(first) = done.iter().find_map(|table| table.report.as_ref())
         && (stopped.is_empty() || output::is_verbose())
     {
         show_readers(first)?;
@@ -226,7 +246,7 @@ fn verdict(done: &[&CopiedTable], stopped: &[&CopiedTable]) -> String {
     let rules = if are_equal && has_rules { " under the rules" } else { "" };
     let rows: Option<u64> = done.iter().map(|table| table.row().rows).sum();
     let rows = rows.map(|rows| format!(": {}", counted(rows, "row"))).unwrap_or_default();
-    let rows = with_window(rows, done.iter().find_map(|table| table.report.window.as_deref()));
+    let rows = with_window(rows, done.iter().find_map(|table| table.report.as_ref()?.window.as_deref()));
     let failed = counted_as(stopped.len() as u64, "table needs", "tables need");
     match (done, stopped) {
         ([], []) => "No table is selected.".to_owned(),
@@ -244,7 +264,7 @@ fn tell_failures(stopped: &[&CopiedTable], anew: &str) {
     for table in stopped.iter().filter(|table| table.obstacle.is_none() || is_published(table.row())) {
         let row = table.row();
         let name = table.name();
-        let (sentence, step) = match (&table.report.migration.problem, &row.follow) {
+        let (sentence, step) = match (table.problem(), &row.follow) {
             (Some(problem), _) => {
                 problems.push((name, advice::within_copy(problem.clone(), is_published(row).then_some(anew))));
                 continue;
@@ -292,8 +312,7 @@ fn tell_failures(stopped: &[&CopiedTable], anew: &str) {
     problems.retain(|(_, problem)| problem.code != Code::LossNotAccepted);
     let named = problems.iter().map(|(name, problem)| (name, problem));
     output::tell(&output::section(&output::by_cause("stopped", named)));
-    let names_row =
-        |table: &&&CopiedTable| table.report.migration.problem.as_ref().and_then(Scan::of_problem).is_some();
+    let names_row = |table: &&&CopiedTable| table.problem().and_then(Scan::of_problem).is_some();
     if let Some(table) = stopped.iter().find(names_row) {
         let (id, ledger) = (table.row().id.to_string(), table.ledger.to_string_lossy());
         output::next("see the row", &["show", &id, "--rows", "--ledger", &ledger]);
@@ -313,7 +332,7 @@ fn listing(done: &[&CopiedTable], lines: usize) -> String {
     for table in done {
         let mut removed = String::new();
         let mut checksum = String::new();
-        if let (None, Some(evidence)) = (&table.recheck, &table.report.table) {
+        if let Some(evidence) = table.new_evidence() {
             if !evidence.removed.is_empty() {
                 removed = number(evidence.removed.iter().map(|rule| rule.rows.rows).sum());
             }
@@ -335,15 +354,18 @@ fn listing(done: &[&CopiedTable], lines: usize) -> String {
 
 /// The changes to tables that were published earlier, and the omissions of all tables.
 fn remarks(tables: &[CopiedTable], lines: usize) -> String {
-    let earlier = || tables.iter().filter_map(|table| Some((table.recheck.as_ref()?, &table.report)));
+    let earlier = || tables.iter().filter_map(|table| table.recheck.as_ref().zip(table.report.as_ref()));
     let events =
         earlier().flat_map(|(recheck, _)| recheck.events.iter().map(|event| (event.to_string(), &recheck.target)));
     let mut text = output::findings(PART_LINES, "table", events);
     if earlier().any(|(recheck, _)| recheck.checked == Checked::Metadata) {
         text += &output::fitted("Rows that were copied earlier were not read again; --verify does that.\n");
     }
-    let copied: Vec<&Report> =
-        tables.iter().filter(|table| table.is_done() && table.recheck.is_none()).map(|table| &table.report).collect();
+    let copied: Vec<&Report> = tables
+        .iter()
+        .filter(|table| table.is_done() && table.recheck.is_none())
+        .flat_map(|table| &table.report)
+        .collect();
     for report in &copied {
         // Only the report's own verdict counts rejected and replaced rows.
         let has_more = report.table.as_ref().is_some_and(|table| table.rejects.is_some() || table.change.is_some());
@@ -362,14 +384,14 @@ fn remarks(tables: &[CopiedTable], lines: usize) -> String {
     understood::first_lines(lines, &text)
 }
 
-fn show_readers(table: &CopiedTable) -> Result<()> {
-    let target = &table.row().target;
+fn show_readers(report: &Report) -> Result<()> {
+    let target = &report.migration.row.target;
     if output::is_verbose() {
-        for hint in &table.report.readers {
+        for hint in &report.readers {
             let title = output::bold(&format!("to read {target} with {}", hint.reader));
             output::print(&format!("\n{title}\n{}\n", output::reader(hint)))?;
         }
-    } else if let Some(hint) = table.report.readers.first() {
+    } else if let Some(hint) = report.readers.first() {
         output::say(&format!("\nnext: read {target} with {}\n", hint.reader))?;
         output::print(&format!("{}\n", output::reader(hint)))?;
     }

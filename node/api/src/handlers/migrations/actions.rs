@@ -6,19 +6,26 @@ use std::time::Duration;
 use axum::Json;
 use futures::stream::{self, StreamExt};
 use skein_decisions::commit::guest::empty_until;
+use skein_decisions::index::omissions;
 use skein_ledger::access::{Permission, forbidden};
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Answer, Entry, Migration, Phase};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
+use skein_model::plan::Plan;
 use skein_model::problem::Problem;
+use skein_node_runtime::core::Core;
 use skein_node_runtime::fleet::view::source;
+use skein_node_runtime::published::FollowError;
 use skein_node_runtime::round::unchanged::is_unchanged;
 use skein_policy::{Approval, Approver};
-use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest};
+use skein_protocol::api::{
+    ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest, UnchangedTable,
+};
 
 use super::versions;
 use crate::Api;
+use crate::anomalies::anomalies;
 use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
 use crate::request::deciders::{check_team, of_policy};
@@ -76,14 +83,14 @@ pub async fn sync_on(api: &Api, caller: &Caller, request: SyncRequest) -> Result
 pub(crate) async fn unchanged(
     Call(api, caller): Call,
     JsonBody(request): JsonBody<SyncRequest>,
-) -> JsonResult<Vec<MigrationId>> {
+) -> JsonResult<Vec<UnchangedTable>> {
     let (migrations, _) = operable(&api, &caller, request.migrations, Vec::new(), "the search for changes").await?;
     let core = &*api.core;
     let judge = |id: MigrationId| async move {
         let source =
             core.ledger.read(|state| Some(state.record_of(state.migration(id)?)?.policy.source_connection.clone()))?;
-        match core.budget.run_for_caller(&source, is_unchanged(core, id)).await {
-            Ok(is_unchanged) => is_unchanged.then_some(id),
+        match core.budget.run_for_caller(&source, unchanged_table(core, id)).await {
+            Ok(found) => found,
             Err(error) => {
                 tracing::info!(migration = %id, problem = %error.into_problem(), "a table may have changed");
                 None
@@ -93,6 +100,23 @@ pub(crate) async fn unchanged(
     let judged = stream::iter(migrations).map(judge).buffer_unordered(core.budget.size());
     let judged: Vec<_> = judged.take_until(tokio::time::sleep(SEARCH_TIME)).collect().await;
     Ok(Json(judged.into_iter().flatten().collect()))
+}
+
+async fn unchanged_table(core: &Core, id: MigrationId) -> Result<Option<UnchangedTable>, FollowError> {
+    let Some(migration) = core.ledger.read(|state| state.migration(id).cloned()) else { return Ok(None) };
+    if !is_unchanged(core, id).await? {
+        return Ok(None);
+    }
+    let may_have_remarks = match migration.first_intent().filter(|_| migration.round_count() == 0) {
+        None => true,
+        Some(intent) => {
+            let plan: Plan = core.document("the plan", intent.plan).await?;
+            let evidence = core.commit_record(intent.evidence).await?.evidence;
+            !omissions::of_table(&plan, Some(&evidence), None).is_empty()
+                || !anomalies(core, &migration, Some(&plan)).await?.causes.is_empty()
+        }
+    };
+    Ok(Some(UnchangedTable { migration: id, may_have_remarks }))
 }
 
 /// Records `entry` for those of the migrations that the caller may operate.

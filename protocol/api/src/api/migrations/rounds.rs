@@ -201,6 +201,16 @@ pub struct SyncRequest {
     pub migrations: Vec<MigrationId>,
 }
 
+/// A table that needs neither a sync nor a quick verification.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UnchangedTable {
+    /// Its migration.
+    pub migration: MigrationId,
+    /// False if its report certainly has no omissions and no anomalies.
+    pub may_have_remarks: bool,
+}
+
 /// Asks to copy what was written to the sources of tables after their hand-over.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
