@@ -334,7 +334,7 @@ pub(super) fn send_updates(
     base: &str,
     updates: &[Value],
 ) -> Result<(), Failure> {
-    let metadata = metadata_at(files, base)?;
+    let metadata = metadata_at(&files.with_metadata_from(MetadataSource::Cache), base)?;
     let next = updated(&metadata, base, updates)?.metadata;
     let requirements = json!([
         {"type": "assert-table-uuid", "uuid": metadata.uuid()},
