@@ -12,10 +12,11 @@ use skein_ledger::entry::Fence;
 use skein_ledger::migration::checking::Checking;
 use skein_ledger::migration::{Intent, RunKind, Tombstone};
 use skein_ledger::{Migration, State};
-use skein_model::data_plane::{HashFile, RunFolders, StagedFile, TableFolders};
+use skein_model::data_plane::{HashFile, RunFolders, StagedFile};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, BatchNo, ConnectionName, MigrationId, StageNo, TableName};
 use skein_model::plan::{Plan, Reads};
+use skein_model::round::TableFolders;
 use tokio::sync::OnceCell;
 
 use super::job::Job;

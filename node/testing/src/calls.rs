@@ -5,7 +5,8 @@
 pub mod prelude {
     pub use std::sync::Arc;
 
-    pub use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
+    pub use skein_model::connection::{CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
+    pub use skein_model::data_plane::AbilitiesRequest;
     pub use skein_model::data_plane::{
         BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, ClearRemains,
         CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest, FolderContents,

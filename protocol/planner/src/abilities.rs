@@ -1,6 +1,7 @@
 //! Compares a first plan with the abilities of its target's catalog.
 
-use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, HostedCatalog};
+use skein_model::connection::{Ability, CatalogAbilities, HostedCatalog};
+use skein_model::data_plane::AbilitiesRequest;
 use skein_model::note::{TargetNote, Warning};
 use skein_model::partitioning::Transform;
 use skein_model::plan::{Plan, Planned, Refusal};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::connection::AbilitiesRequest;
+use skein_model::data_plane::AbilitiesRequest;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::note::{IdentifierLoss, TargetNote};

@@ -9,8 +9,9 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use skein_engine_storage::failure;
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{Failure, LoadedTable, Placement, TableFolders};
+use skein_model::data_plane::{Failure, LoadedTable, Placement};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::TableFolders;
 use uuid::Uuid;
 
 use super::metadata::TOMBSTONE_PROPERTY;

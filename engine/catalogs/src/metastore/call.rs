@@ -3,13 +3,12 @@
 //! In: a name, arguments, how the result is read. Out: the result, or why there is none.
 
 use std::cell::Cell;
-use std::io::{BufRead, BufReader};
+use std::io::{self, BufRead, BufReader, Read};
 use std::time::Instant;
 
 use skein_engine_storage::transport::{Link, frame, frame_length};
 use thrift::protocol::{TBinaryInputProtocol, TInputProtocol, TMessageType, TType};
 
-use super::channel::Channel;
 use super::tree::{self, Field};
 use super::wire::{self, MAX_ANSWER_BYTES};
 use super::{MetastoreError, Session};
@@ -176,4 +175,23 @@ pub(super) fn result<T>(
         answer = read.take().map(|read| read(input)).transpose()?.map(Answer::Result);
     }
     answer.ok_or_else(|| wire::invalid("it has neither result nor exception"))
+}
+
+/// Reads one response, and never more bytes than it may have.
+struct Channel<'a> {
+    link: &'a mut Link,
+    /// Bytes that may still be read.
+    left: &'a Cell<u64>,
+}
+
+impl Read for Channel<'_> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let most = usize::try_from(self.left.get()).unwrap_or(usize::MAX).min(into.len());
+        if most == 0 {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "the answer is too long"));
+        }
+        let read = self.link.read(&mut into[..most])?;
+        self.left.set(self.left.get() - read as u64);
+        Ok(read)
+    }
 }

@@ -6,7 +6,6 @@
 mod attachments;
 mod call;
 mod catalogs;
-mod channel;
 mod entries;
 mod error;
 #[cfg(any(test, feature = "fuzzing"))]

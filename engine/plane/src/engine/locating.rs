@@ -10,11 +10,12 @@ use skein_engine_catalogs::iceberg::table::spelt;
 use skein_engine_storage::blocking::blocking_on;
 use skein_model::connection::{Connection, SourceLookup};
 use skein_model::data_plane::activity::Activity;
-use skein_model::data_plane::{BatchRequest, Failure, StagedFile, TableFolders};
+use skein_model::data_plane::{BatchRequest, Failure, StagedFile};
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::plan::change::is_placed;
 use skein_model::plan::{Plan, PlanKind, PlanTarget};
+use skein_model::round::TableFolders;
 
 use super::Engine;
 

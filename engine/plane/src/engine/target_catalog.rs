@@ -4,7 +4,8 @@ use async_trait::async_trait;
 use skein_engine_catalogs::iceberg::round;
 use skein_engine_storage::blocking::blocking;
 use skein_engine_storage::files::MetadataSource;
-use skein_model::connection::{AbilitiesRequest, CatalogAbilities};
+use skein_model::connection::CatalogAbilities;
+use skein_model::data_plane::AbilitiesRequest;
 use skein_model::data_plane::{
     CommitRequest, Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
     TargetCatalog,

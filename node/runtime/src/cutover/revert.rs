@@ -2,7 +2,8 @@
 
 use skein_decisions::cutover::revert::{self, RevertFacts, RevertLoss};
 use skein_ledger::Migration;
-use skein_model::connection::{AbilitiesRequest, Ability};
+use skein_model::connection::Ability;
+use skein_model::data_plane::AbilitiesRequest;
 use skein_model::ids::ConnectionName;
 use skein_model::problem::Problem;
 use skein_model::round::{EntryChange, EntryRequest, SourceEntry, TargetHead, backup_name};

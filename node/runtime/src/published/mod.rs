@@ -18,7 +18,8 @@ pub use follow_error::FollowError;
 
 use skein_decisions::ownership::owners;
 use skein_ledger::Migration;
-use skein_model::connection::{AbilitiesRequest, Ability, is_object};
+use skein_model::connection::{Ability, is_object};
+use skein_model::data_plane::AbilitiesRequest;
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, Run, TableName, TableUuid};

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
+use skein_model::connection::{Ability, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::data_plane::traffic::{StoreCounts, TrafficSide};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, ClearRemains,
-    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents, FoundRows,
-    InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest, RegisterRequest,
+    AbilitiesRequest, BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask,
+    ClearRemains, CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents,
+    FoundRows, InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest, RegisterRequest,
     Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
     StagedMetadata, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
     WitnessRequest,

@@ -1,8 +1,7 @@
 //! The abilities of a target's catalog, as far as they can be found out before they are needed.
 
 use super::{CloudLogin, RestCatalog};
-use crate::ids::{ConnectionName, TableName};
-use crate::plan::PlanTarget;
+use crate::ids::TableName;
 use crate::problem::{Code, Problem};
 
 /// A hosted catalog with documented limits that no request reveals.
@@ -78,15 +77,4 @@ impl CatalogAbilities {
             "choose a warehouse that the catalog allows, or change the columns or the partitioning in the policy";
         Some(Problem::new(Code::RuleInapplicable, format!("target {name}"), why, next))
     }
-}
-
-/// Asks what a catalog can do with one table, and changes nothing.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AbilitiesRequest {
-    /// Target connection.
-    pub connection: ConnectionName,
-    /// Target table.
-    pub name: TableName,
-    /// The table that is to be created. `None` for one that exists.
-    pub new_table: Option<PlanTarget>,
 }

@@ -28,7 +28,7 @@ use crate::glob::Glob;
 use crate::ids::ConnectionName;
 use crate::secret::Secret;
 use crate::time::zone::Zone;
-pub use abilities::{AbilitiesRequest, Ability, CatalogAbilities, HostedCatalog};
+pub use abilities::{Ability, CatalogAbilities, HostedCatalog};
 pub use check::{CheckOptions, CheckResult, CheckStep};
 pub use glue::{GlueCatalog, GlueSource, is_region};
 pub use hadoop::{Hadoop, HdfsPlace};

@@ -36,13 +36,14 @@ pub use availability::{ProbeRequest, Service};
 pub use check_batches::{CheckPiece, CheckResult, CheckTask, CheckedFiles, HashFile, RangeCount, smallest_partition};
 pub use checks::{Aggregates, CheckAnswer, CheckFile, CheckPart, CheckRequest, PartialChecks, TableView};
 pub use delta::FileDelta;
-pub use placed::{Placement, Reservation, ReserveRequest, RunFolders, TableFolders};
+pub use placed::{Placement, Reservation, ReserveRequest, RunFolders};
 pub use purge::{ClearRemains, ClearSnapshot, PurgeRequest};
 pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest};
 pub use sketch::RowSketch;
 pub use spark::{SparkExport, SparkRequest, StagingId, StagingScope, StagingTable};
 pub use target::{
-    BESIDE, CommitRequest, FolderContents, SnapshotBase, SnapshotExpiry, StagedRound, Survey, SurveyRequest,
+    AbilitiesRequest, BESIDE, CommitRequest, FolderContents, SnapshotBase, SnapshotExpiry, StagedRound, Survey,
+    SurveyRequest,
 };
 pub use traits::{BatchRunner, DataPlane, SourceReader, TargetCatalog, TargetStore};
 pub use verify::{DamagedFile, PartitionSum, RowDetails, TimeSums, VerifiedBatch};
@@ -310,7 +311,7 @@ pub struct StageRequest {
     /// Absent for a new table.
     pub base: Option<SnapshotBase>,
     /// The table's folders, if the run has loaded it.
-    pub folders: Option<TableFolders>,
+    pub folders: Option<crate::round::TableFolders>,
 }
 
 impl StageRequest {
@@ -459,7 +460,7 @@ pub struct LoadedTable {
     pub is_misreported: bool,
     /// Absent if its metadata cannot be read.
     #[serde(skip)]
-    pub folders: Option<TableFolders>,
+    pub folders: Option<crate::round::TableFolders>,
 }
 
 impl LoadedTable {

@@ -10,6 +10,7 @@ use super::LoadedTable;
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, Run, TableName};
 use crate::plan::{Plan, PlanTarget};
+use crate::round::TableFolders;
 
 /// The mark of an empty table that waits for the rows of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,15 +47,6 @@ pub enum Placement {
     Reserved(Reservation),
     /// Its only reference is the snapshot of this staged metadata file.
     Filled(String),
-}
-
-/// Where a table's files are stored, as its metadata spells it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TableFolders {
-    /// The table's location.
-    pub location: String,
-    /// The property `write.data.path`.
-    pub data: Option<String>,
 }
 
 /// The folders of the tables that a run has loaded. The data plane asks the catalog about any other placed table.

@@ -128,3 +128,14 @@ pub enum FolderContents {
     /// The store does not allow listing it.
     Unknown,
 }
+
+/// Asks what a catalog can do with one table, and changes nothing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AbilitiesRequest {
+    /// Target connection.
+    pub connection: ConnectionName,
+    /// Target table.
+    pub name: TableName,
+    /// The table that is to be created. `None` for one that exists.
+    pub new_table: Option<PlanTarget>,
+}

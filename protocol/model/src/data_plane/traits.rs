@@ -5,11 +5,12 @@ use std::sync::Arc;
 use async_trait::async_trait;
 
 use super::{
-    BatchRequest, BatchResult, CollectRequest, Collected, Failure, FolderContents, InspectRequest, LoadedTable,
-    ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
-    SparkRequest, StageRequest, StagedMetadata, StagingScope, TableReading, TombstoneRequest, WitnessRequest,
+    AbilitiesRequest, BatchRequest, BatchResult, CollectRequest, Collected, Failure, FolderContents, InspectRequest,
+    LoadedTable, ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
+    SelectRequest, SparkRequest, StageRequest, StagedMetadata, StagingScope, TableReading, TombstoneRequest,
+    WitnessRequest,
 };
-use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
+use crate::connection::{CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use crate::data_plane::{
     CheckAnswer, CheckRequest, CheckResult, CheckTask, ClearRemains, CommitRequest, FileReadings, FindRowsRequest,
     FoundRows, PurgeRequest, ReadFilesRequest, Survey, SurveyRequest,

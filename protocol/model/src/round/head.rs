@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::data_plane::TableFolders;
 use crate::ids::{MigrationId, TableUuid};
 
 /// The property by which a table that its catalog has placed names the staged table that filled it.
@@ -56,6 +55,15 @@ pub struct TargetHead {
     /// Absent in a stored head.
     #[serde(skip)]
     pub folders: Option<TableFolders>,
+}
+
+/// Where a table's files are stored, as its metadata spells it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TableFolders {
+    /// The table's location.
+    pub location: String,
+    /// The property `write.data.path`.
+    pub data: Option<String>,
 }
 
 /// Signs that a table is no longer Skein's alone, which its [version](TargetVersion) does not show.

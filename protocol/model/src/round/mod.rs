@@ -32,7 +32,7 @@ pub use partition_keys::{ColdPartitions, PartitionKey};
 use crate::hash::Hash256;
 use crate::sums::Sum128;
 use crate::types::DataType;
-pub use head::{Ownership, STAGED_PROPERTY, TargetHead, TargetVersion};
+pub use head::{Ownership, STAGED_PROPERTY, TableFolders, TargetHead, TargetVersion};
 
 /// The part of a plan that exists only if its source may change. No data file of such a plan mixes source partitions.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]

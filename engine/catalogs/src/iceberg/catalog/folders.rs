@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use skein_engine_storage::files::{Files, MetadataSource, table_bucket};
-use skein_model::data_plane::{Failure, TableFolders};
+use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::TableFolders;
 
 use super::Catalog;
 use crate::iceberg::head::missing_or_damaged;

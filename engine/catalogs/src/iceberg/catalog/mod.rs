@@ -17,11 +17,12 @@ use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::threads::lock;
 use skein_model::connection::{Ability, CatalogAbilities, IcebergCatalog, IcebergTarget};
 use skein_model::data_plane::{
-    Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, TableFolders,
+    Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
 };
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
 use skein_model::plan::PlanTarget;
+use skein_model::round::TableFolders;
 
 use super::names::{lost_reservation, table_place};
 use super::table::{metadata_at, updated};

@@ -20,11 +20,11 @@ use skein_engine_storage::threads::lock;
 use skein_model::connection::{CatalogAbilities, CloudLogin, IcebergTarget, RestCatalog as Config, StorageOptions};
 use skein_model::data_plane::{
     Class, Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
-    TableFolders,
 };
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
 use skein_model::plan::PlanTarget;
+use skein_model::round::TableFolders;
 use uuid::Uuid;
 
 use super::{Catalog, Known, Listed, require_accepted};
