@@ -333,7 +333,7 @@ impl CopyJob<'_> {
 }
 
 /// Ends what an earlier command left open. Its rollbacks finish, so that each table is either published or not. Its rounds that are
-/// stopped or wait for an approval are discarded, or planned again if they can keep batches: the source may have changed since. A first load that waits is paused, so that
+/// stopped or wait for an approval are discarded: the source may have changed since. A first load that waits is paused, so that
 /// [`copy`] retries it.
 fn settle_earlier_work(client: &Client, policy: &Policy) -> Result<()> {
     let mut rows = selected(client, policy)?;
@@ -345,9 +345,9 @@ fn settle_earlier_work(client: &Client, policy: &Policy) -> Result<()> {
     loads.retain(|row| row.question.is_some());
     act(client, Action::Pause, &loads)?;
     rows.retain(|row| matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
-    let (continued, discarded): (Vec<_>, Vec<_>) = rows.iter().cloned().partition(is_stopped_by_service);
-    let mut refused = refused_ids(&act(client, Action::Cancel, &discarded)?);
-    refused.extend(refused_ids(&act(client, Action::Retry, &continued)?));
+    // These may keep their batches. `copy` retries them once it has checked the rules.
+    rows.retain(|row| !is_stopped_by_service(row));
+    let refused = refused_ids(&act(client, Action::Cancel, &rows)?);
     // A round whose commit may have been applied cannot be discarded. If it cannot go on either, its problem is shown at the end.
     rows.retain(|row| refused.contains(&row.id));
     act(client, Action::Resume, &rows).map(drop)
