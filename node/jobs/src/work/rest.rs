@@ -71,7 +71,7 @@ impl Worker {
             Err(error) => return self.skip_collection(error).await,
         };
         // After a round, this is the first copy's plan, whose files are not needed.
-        let Some(plan) = self.context.plan else {
+        let Some(plan) = migration.plan_to_collect() else {
             return self.skip_collection(bad_document("it has no plan")).await;
         };
         let plan = match self.core.executable_root(plan).await {

@@ -37,6 +37,17 @@ impl EarlierRun {
 }
 
 impl Migration {
+    /// The plan that names the tables and folders of its leftovers. A run that ends before it has a plan leaves those of the
+    /// earlier one, unless a retry may still need them.
+    #[must_use]
+    pub fn plan_to_collect(&self) -> Option<Hash256> {
+        match (self.table_plan(), &self.earlier) {
+            (Some(plan), _) => Some(plan.hash),
+            (None, Some(earlier)) if !self.is_published() && !self.can_continue() => Some(earlier.plan),
+            (None, _) => None,
+        }
+    }
+
     /// Whether its run has finished batches, and was stopped by trouble that says nothing about its data or its plan.
     /// A retry continues such a run.
     #[must_use]
@@ -78,12 +89,16 @@ mod tests {
         (scenario, id)
     }
 
-    /// Lets the second batch fail, retries, and returns the batches that the same plan keeps.
-    fn kept_after(scenario: &mut Scenario, id: MigrationId, code: Code, class: Class) -> u32 {
+    fn fail_and_retry(scenario: &mut Scenario, id: MigrationId, code: Code, class: Class) {
         let (batch, attempt) = scenario.start(id, 1);
         let problem = Problem::new(code, "a batch", "it failed", "retry");
         scenario.fact(Entry::BatchFailed { fence: scenario.fence(id), batch, attempt, problem, class, retry_at: 0 });
         scenario.request(id, Request::Retry);
+    }
+
+    /// The batches that the same plan keeps after the second batch has failed.
+    fn kept_after(scenario: &mut Scenario, id: MigrationId, code: Code, class: Class) -> u32 {
+        fail_and_retry(scenario, id, code, class);
         scenario.plan_stages(id, vec![2, 3]);
         scenario.migration(id).batch_counts().0
     }
@@ -101,6 +116,16 @@ mod tests {
             let (mut scenario, id) = begun(format);
             assert_eq!(kept_after(&mut scenario, id, code, class), kept, "{code} in {format:?}");
         }
+    }
+
+    #[test]
+    fn a_run_that_is_cancelled_before_its_plan_collects_what_the_earlier_one_left() {
+        let (mut scenario, id) = begun(Format::NEWEST);
+        let plan = scenario.migration(id).plan_hash();
+        fail_and_retry(&mut scenario, id, Code::Io, Class::Transient);
+        scenario.request(id, Request::Cancel);
+        assert!(scenario.migration(id).collects());
+        assert_eq!(scenario.migration(id).plan_to_collect(), plan);
     }
 
     #[test]

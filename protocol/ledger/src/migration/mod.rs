@@ -562,7 +562,7 @@ impl Migration {
     /// True when staged files that nothing refers to may exist and are to be removed after the run's end.
     #[must_use]
     pub fn has_uncollected_files(&self) -> bool {
-        self.uncollected && self.table_plan().is_some()
+        self.uncollected && self.plan_to_collect().is_some()
     }
 
     /// True when its owner has files to remove after the run's end.
