@@ -28,7 +28,8 @@ pub(super) fn ask(
     match new_format {
         None if catalog.client.offers(Endpoint::UpdateTable)? => found.commits = commits(catalog, name)?,
         Some(format) if catalog.stages()? => {
-            stage_scratch(&catalog.client, &name.database, format, &mut found)?;
+            let scratch = stage(&catalog.client, &name.database, SCRATCH, creation(SCRATCH, 2));
+            note_scratch(&catalog.client, &name.database, format, scratch, &mut found)?;
         }
         _ => {}
     }
@@ -57,7 +58,7 @@ pub(super) fn ask_about(catalog: &RestCatalog, table: &PlanTarget) -> Result<Cat
         body["location"] = json!(catalog.files.published(&table.location));
     }
     catalog.note_accepted(&table.name, false);
-    let refusal = match stage(client, database, name, body) {
+    let refusal = match stage_conclusively(client, database, name, body) {
         Ok(Answer::Ok(body)) => {
             found.create = Ability::Present;
             if table.format_version == 3 {
@@ -69,19 +70,50 @@ pub(super) fn ask_about(catalog: &RestCatalog, table: &PlanTarget) -> Result<Cat
         }
         // Planning creates no namespace, so the table is staged again before its first batch.
         Ok(Answer::NotFound(_)) => return Ok(found),
-        // A tombstone has the name.
+        // A tombstone has the name, or the catalog cannot stage this table.
         Ok(Answer::Conflict(_)) => None,
-        Err(failure) if failure.unavailable.is_some() => return Err(failure),
-        Err(failure) if failure.class != Class::Permanent => None,
+        Err(failure) if failure.class != Class::Permanent => return Err(failure),
         Err(failure) if has_location && may_be_about_leftovers(catalog, table, &failure) => None,
         Err(failure) => Some(failure.problem.why),
     };
-    let is_scratch_accepted = stage_scratch(client, database, table.format_version, &mut found)?;
+    let scratch = stage_conclusively(client, database, SCRATCH, creation(SCRATCH, 2));
+    match &scratch {
+        Err(failure) if failure.class != Class::Permanent => return Err(failure.clone()),
+        // Without a config of its own, the table gets that of a new table in its namespace.
+        Ok(Answer::Ok(body)) if catalog.files.noted_encryption(&table.location).is_none() => {
+            catalog.note_config([table.location.as_str()], client.parsed::<Loaded>(body)?.config.as_ref())?;
+        }
+        _ => {}
+    }
+    let is_scratch_accepted = matches!(scratch, Ok(Answer::Ok(_) | Answer::NotFound(_)));
+    let has_namespace = !matches!(scratch, Ok(Answer::NotFound(_)));
+    note_scratch(client, database, table.format_version, scratch, &mut found)?;
     if is_scratch_accepted && !matches!(found.format_3, Ability::Missing(_)) {
         found.refusal = refusal;
     }
-    catalog.note_accepted(&table.name, found.refusal.is_none());
+    catalog.note_accepted(&table.name, has_namespace && found.refusal.is_none());
     Ok(found)
+}
+
+/// Stages a creation, and tells a passing failure from a catalog that always answers it with an internal error. The error counts
+/// as a conflict only if the catalog serves another request and then fails again.
+fn stage_conclusively(client: &Client, database: &str, name: &str, creation: Value) -> Result<Answer, Failure> {
+    let is_unclear = |failure: &Failure| {
+        failure.class != Class::Permanent && failure.unavailable.is_none() && failure.problem.kind().is_none()
+    };
+    match stage(client, database, name, creation.clone()) {
+        Err(failure) if is_unclear(&failure) => {}
+        answer => return answer,
+    }
+    if let Err(failure) = client.get_as(&["namespaces", database], Effect::Probe)
+        && failure.class != Class::Permanent
+    {
+        return Err(failure);
+    }
+    match stage(client, database, name, creation) {
+        Err(failure) if is_unclear(&failure) => Ok(Answer::Conflict(failure.problem.why)),
+        answer => answer,
+    }
 }
 
 /// Lakekeeper stages a table only in an empty folder, but registers one among the files that an earlier run has left.
@@ -106,10 +138,14 @@ fn declared(client: &Client) -> Result<CatalogAbilities, Failure> {
     Ok(found)
 }
 
-/// Finds out whether tables of this format can be created. Returns false if the catalog refuses even the simplest one.
-fn stage_scratch(client: &Client, database: &str, format: u8, found: &mut CatalogAbilities) -> Result<bool, Failure> {
-    let answer = stage(client, database, SCRATCH, creation(SCRATCH, 2));
-    let is_accepted = answer.is_ok();
+/// Finds out whether tables of this format can be created, given the `answer` to staging the simplest one.
+fn note_scratch(
+    client: &Client,
+    database: &str,
+    format: u8,
+    answer: Result<Answer, Failure>,
+    found: &mut CatalogAbilities,
+) -> Result<(), Failure> {
     found.create = match answer {
         Ok(Answer::Ok(_)) => Ability::Present,
         Ok(Answer::NotFound(why) | Answer::Conflict(why)) => Ability::Unknown(why),
@@ -119,7 +155,7 @@ fn stage_scratch(client: &Client, database: &str, format: u8, found: &mut Catalo
     if format == 3 && found.create == Ability::Present {
         found.format_3 = format_3(client, database)?;
     }
-    Ok(is_accepted)
+    Ok(())
 }
 
 /// Creates an empty table where the catalog places it, unless Skein registers its tables there.
@@ -270,12 +306,46 @@ mod tests {
             (INVALID, INVALID, false),
             (FORBIDDEN, FORBIDDEN, false),
             (Reply::Answer(409, "a tombstone"), VERSION_2, false),
-            (Reply::Answer(500, ""), VERSION_2, false),
+            (Reply::Answer(501, ""), Reply::Answer(501, ""), false),
         ] {
             let (catalog, _requests) = stand_in(vec![CONFIG, real, scratch]);
             let refusal = ask_about(&catalog, &planned()).unwrap().refusal;
             assert_eq!(refusal.is_some(), is_refused, "{refusal:?}");
             assert!(refusal.is_none_or(|why| why.contains("Invalid locations")));
+        }
+    }
+
+    const BROKEN: Reply = Reply::Answer(500, "");
+    const NAMESPACE: Reply = Reply::Answer(200, "{}");
+    const CONFLICT: Reply = Reply::Answer(409, "");
+    const ENCRYPTED: Reply = Reply::Answer(200, r#"{"metadata": {}, "config": {"s3.sse.type": "s3"}}"#);
+
+    #[test]
+    fn a_table_is_not_accepted_without_its_encryption_after_a_passing_failure() {
+        for (replies, failures) in [
+            (vec![CONFIG, BROKEN, NAMESPACE, ENCRYPTED], 0),
+            (vec![CONFIG, CONFLICT, ENCRYPTED], 0),
+            (vec![CONFIG, BROKEN, BROKEN, ENCRYPTED], 1),
+            (vec![CONFIG, Reply::Answer(401, ""), ENCRYPTED], 1),
+            (vec![CONFIG, CONFLICT, Reply::Answer(503, ""), ENCRYPTED], 1),
+        ] {
+            let (catalog, _requests) = stand_in(replies);
+            for _ in 0..failures {
+                assert_eq!(catalog.accept(&planned(), true).unwrap_err().class, Class::Transient);
+            }
+            catalog.accept(&planned(), true).unwrap();
+            let encryption = catalog.files.credentials("s3://w/db/t/data/1.parquet").unwrap();
+            assert!(format!("{encryption:?}").contains("AES256"), "{encryption:?}");
+        }
+    }
+
+    #[test]
+    fn a_catalog_that_can_never_stage_a_table_accepts_it() {
+        for replies in
+            [vec![CONFIG, BROKEN, NAMESPACE, BROKEN, BROKEN, NAMESPACE, BROKEN], vec![CONFIG, CONFLICT, CONFLICT]]
+        {
+            let (catalog, _requests) = stand_in(replies);
+            catalog.accept(&planned(), true).unwrap();
         }
     }
 
