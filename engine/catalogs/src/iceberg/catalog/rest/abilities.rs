@@ -1,8 +1,10 @@
 //! Asks a REST catalog what it can do, with requests that change no table: a staged creation, and a commit without updates.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 
 use serde_json::{Value, json};
+use skein_engine_storage::failure::OrFailure;
 use skein_model::connection::{Ability, CatalogAbilities, is_object};
 use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::TableName;
@@ -73,7 +75,7 @@ pub(super) fn ask_about(catalog: &RestCatalog, table: &PlanTarget) -> Result<Cat
         // A tombstone has the name, or the catalog cannot stage this table.
         Ok(Answer::Conflict(_)) => None,
         Err(failure) if failure.class != Class::Permanent => return Err(failure),
-        Err(failure) if has_location && may_be_about_leftovers(catalog, table, &failure) => None,
+        Err(failure) if has_location && may_be_about_leftovers(catalog, table, &failure)? => None,
         Err(failure) => Some(failure.problem.why),
     };
     let scratch = stage_conclusively(client, database, SCRATCH, creation(SCRATCH, 2));
@@ -117,10 +119,15 @@ fn stage_conclusively(client: &Client, database: &str, name: &str, creation: Val
 }
 
 /// Lakekeeper stages a table only in an empty folder, but registers one among the files that an earlier run has left.
-fn may_be_about_leftovers(catalog: &RestCatalog, table: &PlanTarget, failure: &Failure) -> bool {
-    failure.problem.kind() != Some(ProblemKind::CatalogForbids)
-        && is_object(&table.location)
-        && catalog.files.has_folder(&table.location).unwrap_or(false)
+fn may_be_about_leftovers(catalog: &RestCatalog, table: &PlanTarget, failure: &Failure) -> Result<bool, Failure> {
+    if failure.problem.kind() == Some(ProblemKind::CatalogForbids) || !is_object(&table.location) {
+        return Ok(false);
+    }
+    match catalog.files.has_folder(&table.location) {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(true),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+        listed => listed.or_failure("listing the table's folder", &table.location),
+    }
 }
 
 /// The abilities that follow from the catalog's configuration.
@@ -309,7 +316,9 @@ mod tests {
             (Reply::Answer(501, ""), Reply::Answer(501, ""), false),
         ] {
             let (catalog, _requests) = stand_in(vec![CONFIG, real, scratch]);
-            let refusal = ask_about(&catalog, &planned()).unwrap().refusal;
+            // A folder in a store would be listed for leftovers.
+            let table = PlanTarget { location: "/w/db/t".to_owned(), ..planned() };
+            let refusal = ask_about(&catalog, &table).unwrap().refusal;
             assert_eq!(refusal.is_some(), is_refused, "{refusal:?}");
             assert!(refusal.is_none_or(|why| why.contains("Invalid locations")));
         }
