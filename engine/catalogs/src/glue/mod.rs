@@ -68,9 +68,11 @@ impl GlueError {
         let exception = error["__type"].as_str().and_then(|name| name.rsplit('#').next()).unwrap_or_default();
         let message = error["Message"].as_str().or(error["message"].as_str());
         let said = message.map_or_else(|| body.to_owned(), |text| format!("{exception}: {text}"));
+        // A change with a server error may have been carried out, whatever its exception.
+        let code = if status.is_server_error() && !is_read(operation) { "" } else { exception };
         Self {
             operation,
-            cause: FailureCause::of_http(status.as_u16(), exception),
+            cause: FailureCause::of_http(status.as_u16(), code),
             exception: exception.to_owned(),
             // Only the message tells it from a denial by IAM. The names of tables come later in it.
             is_of_lake_formation: message.is_some_and(|text| text.starts_with("Insufficient Lake Formation")),
@@ -222,6 +224,14 @@ impl Glue {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_change_with_a_server_error_stays_uncertain() {
+        let body = r#"{"__type": "ServiceUnavailable"}"#;
+        let cause = |operation| GlueError::of_response(operation, StatusCode::SERVICE_UNAVAILABLE, body).cause;
+        assert_eq!(cause("DeleteTable"), FailureCause::Down);
+        assert_eq!(cause("GetTable"), FailureCause::Throttled);
+    }
 
     #[test]
     fn only_the_start_of_a_message_names_lake_formation() {
