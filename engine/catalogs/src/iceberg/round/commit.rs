@@ -41,6 +41,10 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
     let mut updates = staged.updates.clone();
     keep_retention(&head, &mut updates);
     let expired = request.expiry.map(|expiry| expired_snapshots(&metadata, &head, expiry)).unwrap_or_default();
+    if !expired.is_empty() && request.loaded.is_some() {
+        // A REST commit cannot require that nobody has tagged these snapshots since the caller's load.
+        return commit(files, catalog, &CommitRequest { loaded: None, ..request.clone() });
+    }
     updates.extend(expiring(&metadata, &expired));
     let next = updated(&metadata, &base, &updates).map_err(|failure| unsendable(failure.problem.why))?;
     check_files(files, request, &next.metadata)?;
