@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use skein_engine_storage::classify::{FailureCause, RequestEffect, classify};
 use skein_engine_storage::failure::sentence;
-use skein_engine_storage::files::AwsSigner;
+use skein_engine_storage::files::{AwsSigner, KeyName};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::outgoing::{self, Retries};
 use skein_model::connection::{GlueCatalog, StorageOptions};
@@ -55,11 +55,20 @@ pub struct GlueError {
     exception: String,
     is_of_lake_formation: bool,
     why: String,
+    /// The keys of the request, if Glue has answered it.
+    signed_with: Option<Box<KeyName>>,
 }
 
 impl GlueError {
     fn new(operation: &'static str, cause: FailureCause, why: impl Into<String>) -> Self {
-        Self { operation, cause, exception: String::new(), is_of_lake_formation: false, why: why.into() }
+        Self {
+            operation,
+            cause,
+            exception: String::new(),
+            is_of_lake_formation: false,
+            why: why.into(),
+            signed_with: None,
+        }
     }
 
     /// Glue answers 400 to throttling and to its own faults too, so the exception's name decides.
@@ -77,6 +86,7 @@ impl GlueError {
             // Only the message tells it from a denial by IAM. The names of tables come later in it.
             is_of_lake_formation: message.is_some_and(|text| text.starts_with("Insufficient Lake Formation")),
             why: format!("{status}: {}", shortened(&said, SHOWN_CHARS)),
+            signed_with: None,
         }
     }
 
@@ -178,7 +188,8 @@ impl Glue {
             let repeats = match error.cause {
                 FailureCause::Throttled => retries.back_off().await,
                 FailureCause::Credentials if std::mem::take(&mut may_renew) => {
-                    signer.renew().await.map_err(|error| GlueError::new(operation, error.cause, error.why))?
+                    let refused = error.signed_with.as_deref().cloned();
+                    signer.renew(refused).await.map_err(|error| GlueError::new(operation, error.cause, error.why))?
                 }
                 cause => cause.is_uncertain() && is_read(operation) && retries.back_off().await,
             };
@@ -204,7 +215,7 @@ impl Glue {
             .header("x-amz-target", format!("AWSGlue.{operation}"))
             .body(body.to_string());
         let mut request = request.build().map_err(failed)?;
-        let secrets =
+        let keys =
             signer.sign(&mut request).await.map_err(|error| GlueError::new(operation, error.cause, error.why))?;
         let response = client.execute(request).await.map_err(failed)?;
         let status = response.status();
@@ -217,7 +228,8 @@ impl Glue {
             return serde_json::from_slice(if body.is_empty() { b"{}" } else { &body })
                 .map_err(|error| unusable(format!("its response cannot be read: {error}")));
         }
-        Err(GlueError::of_response(operation, status, &secrets.hide(&String::from_utf8_lossy(&body))))
+        let error = GlueError::of_response(operation, status, &keys.secrets().hide(&String::from_utf8_lossy(&body)));
+        Err(GlueError { signed_with: Some(Box::new(keys)), ..error })
     }
 }
 

@@ -48,6 +48,7 @@ mod writer;
 pub use crate::scheduler::side_by_side;
 pub use aws::{AwsSigner, IssuedKeys, KeyRequest, no_credentials};
 pub use bookkeeping::{MetadataSource, try_side_by_side};
+pub use connector::KeyName;
 pub use connector::NAMELESS_FOLDER;
 pub use deletion::{DRAFT_SUFFIX, Unpublished, metadata_try};
 pub use environment::{CredentialsFault, check_credentials, glue_identity, identity, store_address};

@@ -8,7 +8,7 @@ use object_store::aws::{
 };
 use object_store::client::HttpRequest;
 use skein_model::connection::{StorageOptions, is_region};
-use skein_model::secret::{Secret, Secrets};
+use skein_model::secret::Secret;
 use skein_trust::Authorities;
 
 use super::connector::{BucketRegion, Connector, KeyName, configured};
@@ -55,8 +55,8 @@ impl AwsSigner {
         format!("https://{}.{}.amazonaws.com{country}/", self.service, self.region)
     }
 
-    /// Adds the headers of Signature Version 4. Returns the secrets that a refusal may quote.
-    pub async fn sign(&self, request: &mut reqwest::Request) -> Result<Secrets, ServiceError> {
+    /// Adds the headers of Signature Version 4. Returns the keys that it used.
+    pub async fn sign(&self, request: &mut reqwest::Request) -> Result<KeyName, ServiceError> {
         let credential = self.credentials.get_credential().await;
         let credential = credential.map_err(|error| no_credentials("AWS", &error))?;
         check_fits_headers(&credential)?;
@@ -68,14 +68,13 @@ impl AwsSigner {
         let authorizer = AwsAuthorizer::new(&credential, &self.service, &self.region);
         authorizer.try_authorize(&mut signed, None).map_err(|error| format!("it cannot be signed: {error}"))?;
         *request.headers_mut() = std::mem::take(signed.headers_mut());
-        Ok(Secrets::new(credential.token.as_deref()))
+        Ok(KeyName::of(&credential))
     }
 
-    /// Replaces the present keys after a service has refused them. Returns whether there are other keys now.
-    pub async fn renew(&self) -> Result<bool, ServiceError> {
-        let failed = |error: object_store::Error| no_credentials("AWS", &error);
-        let held = self.credentials.get_credential().await.map_err(failed)?;
-        KeyName::of(&held).replace(&self.credentials).await.map_err(failed)
+    /// Replaces keys that a service has refused, unless another caller has done so. Returns whether there are other keys now.
+    pub async fn renew(&self, refused: Option<KeyName>) -> Result<bool, ServiceError> {
+        let Some(refused) = refused else { return Ok(false) };
+        refused.replace(&self.credentials).await.map_err(|error| no_credentials("AWS", &error))
     }
 }
 

@@ -106,10 +106,11 @@ impl KeyIssuer {
     async fn issue(&self, refused: Option<KeyName>) -> Result<IssuedKeys, IssuerError> {
         let issued = match self {
             Self::Sts { role, signer, endpoint } => {
-                let mut assumed = assume(role, signer, endpoint).await;
+                let mut signed_with = None;
+                let mut assumed = assume(role, signer, endpoint, &mut signed_with).await;
                 let is_refused = assumed.as_ref().is_err_and(|error| cause_of(&**error) == FailureCause::Credentials);
-                if is_refused && signer.renew().await? {
-                    assumed = assume(role, signer, endpoint).await;
+                if is_refused && signer.renew(signed_with.take()).await? {
+                    assumed = assume(role, signer, endpoint, &mut signed_with).await;
                 }
                 IssuedKeys::new(assumed?, SystemTime::now(), SESSION)
             }
@@ -169,7 +170,13 @@ impl CredentialProvider for RenewedKeys {
     }
 }
 
-async fn assume(role: &AwsRole, signer: &AwsSigner, endpoint: &str) -> Result<AwsCredential, IssuerError> {
+/// Leaves the keys of its request in `signed_with`, so that the caller can replace them after a refusal.
+async fn assume(
+    role: &AwsRole,
+    signer: &AwsSigner,
+    endpoint: &str,
+    signed_with: &mut Option<KeyName>,
+) -> Result<AwsCredential, IssuerError> {
     let seconds = SESSION.as_secs().to_string();
     let mut form = vec![
         ("Action", "AssumeRole"),
@@ -184,7 +191,8 @@ async fn assume(role: &AwsRole, signer: &AwsSigner, endpoint: &str) -> Result<Aw
     let client = outgoing::client(&signer.authorities).build().map_err(failed)?;
     let mut request = client.post(endpoint).form(&form).build().map_err(failed)?;
     let signed = signer.sign(&mut request).await;
-    let secrets = signed.map_err(|error| ServiceError { cause: error.cause, why: about_role(error.why) })?;
+    let keys = signed.map_err(|error| ServiceError { cause: error.cause, why: about_role(error.why) })?;
+    let secrets = signed_with.insert(keys).secrets();
     let response = client.execute(request).await.map_err(failed)?;
     let status = response.status();
     let body = outgoing::body_of(response).await.map_err(failed)?.unwrap_or_default();

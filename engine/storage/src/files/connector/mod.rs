@@ -31,7 +31,7 @@ pub(super) use empty_names::EMPTY_NAME;
 pub use empty_names::NAMELESS_FOLDER;
 use refusals::{Operation, without_retry};
 pub(super) use region::BucketRegion;
-pub(super) use renewal::KeyName;
+pub use renewal::KeyName;
 use window::RequestWindow;
 
 mod billing;

@@ -7,7 +7,7 @@ use hyper::HeaderMap;
 use hyper::header::AUTHORIZATION;
 use object_store::aws::{AwsCredential, AwsCredentialProvider};
 use serde::{Deserialize, Serialize};
-use skein_model::secret::Secret;
+use skein_model::secret::{Secret, Secrets};
 
 pub(super) const SESSION_TOKEN: &str = "x-amz-security-token";
 
@@ -17,7 +17,7 @@ tokio::task_local! {
 
 /// The part of a set of keys that a signed request shows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::files) struct KeyName {
+pub struct KeyName {
     pub(in crate::files) id: String,
     pub(in crate::files) token: Option<Secret>,
 }
@@ -25,6 +25,11 @@ pub(in crate::files) struct KeyName {
 impl KeyName {
     pub(in crate::files) fn of(keys: &AwsCredential) -> Self {
         Self { id: keys.key_id.clone(), token: keys.token.as_deref().map(Secret::new) }
+    }
+
+    /// The secrets that a refusal of these keys may quote.
+    pub fn secrets(&self) -> Secrets {
+        Secrets::new(self.token.as_ref().map(Secret::expose))
     }
 
     /// The keys that signed a request with these headers.

@@ -3,7 +3,7 @@
 use object_store::gcp::GcpCredentialProvider;
 use reqwest::header::{AUTHORIZATION, HeaderValue};
 use skein_engine_storage::classify::ServiceError;
-use skein_engine_storage::files::{AwsSigner, google_tokens, no_credentials};
+use skein_engine_storage::files::{AwsSigner, KeyName, google_tokens, no_credentials};
 use skein_model::connection::{CloudLogin, StorageOptions};
 use skein_model::secret::Secrets;
 
@@ -21,10 +21,13 @@ impl CloudIdentity {
         }
     }
 
-    /// Authorises a request. Returns the secrets that a refusal may quote.
-    pub(super) async fn authorise(&self, request: &mut reqwest::Request) -> Result<Secrets, ServiceError> {
+    /// Authorises a request. Returns the secrets that a refusal may quote, and the keys if they are of AWS.
+    pub(super) async fn authorise(
+        &self,
+        request: &mut reqwest::Request,
+    ) -> Result<(Secrets, Option<KeyName>), ServiceError> {
         let tokens = match self {
-            Self::Aws(signer) => return signer.sign(request).await,
+            Self::Aws(signer) => return signer.sign(request).await.map(|keys| (keys.secrets(), Some(keys))),
             Self::Google(tokens) => tokens,
         };
         let token = tokens.get_credential().await;
@@ -33,6 +36,6 @@ impl CloudIdentity {
         request
             .headers_mut()
             .insert(AUTHORIZATION, header.map_err(|_| "Google's token does not fit a header".to_owned())?);
-        Ok(Secrets::new([token.bearer.as_str()]))
+        Ok((Secrets::new([token.bearer.as_str()]), None))
     }
 }

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use skein_engine_storage::classify::{FailureCause, RequestEffect, classify};
-use skein_engine_storage::files::Encryption;
+use skein_engine_storage::files::{Encryption, KeyName};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::outgoing::{self, MAX_ANSWER_BYTES, Retries, body_of};
 use skein_engine_storage::threads::lock;
@@ -100,6 +100,8 @@ struct Response {
     /// The exception that a service of AWS names in a header.
     aws_error: Option<String>,
     body: Vec<u8>,
+    /// The AWS keys of its request.
+    signed_with: Option<KeyName>,
 }
 
 /// The facts in the response to a failed request.
@@ -292,7 +294,7 @@ impl Client {
             let repeats = match response.cause() {
                 Some(FailureCause::Credentials) => {
                     renewals += 1;
-                    renewals <= MOST_RENEWALS && self.give_up(token.as_ref())?
+                    renewals <= MOST_RENEWALS && self.give_up(token.as_ref(), response.signed_with.clone())?
                 }
                 // A drop has no condition, so a change must follow closely on its caller's check. The job repeats both.
                 Some(FailureCause::Throttled) if effect != Effect::Changes => self.wait(retries.back_off())?,
@@ -348,10 +350,13 @@ impl Client {
         let mut request =
             request.map_err(|error| self.refused(&format!("{}; check rest.headers", sentence(&error))))?;
         let mut secrets = None;
+        let mut signed_with = None;
         if let Some(cloud) = &self.cloud {
             let cloud = cloud.as_ref().map_err(|why| self.refused(why))?;
             let authorised = self.wait(cloud.authorise(&mut request))?;
-            secrets = Some(authorised.map_err(|error| self.failure(error.cause, effect, &error.why))?);
+            let (quotable, keys) = authorised.map_err(|error| self.failure(error.cause, effect, &error.why))?;
+            secrets = Some(quotable);
+            signed_with = keys;
         }
         let done = self.wait(async {
             let response = client.execute(request).await?;
@@ -368,7 +373,7 @@ impl Client {
         {
             body = secrets.hide(&String::from_utf8_lossy(&body)).into_bytes();
         }
-        Ok(Response { status, aws_error, body })
+        Ok(Response { status, aws_error, body, signed_with })
     }
 
     fn wait<T>(&self, work: impl Future<Output = T>) -> Result<T, Failure> {
@@ -496,7 +501,8 @@ mod tests {
         let config = serde_json::from_value(serde_json::json!({"uri": "http://127.0.0.1:1"})).unwrap();
         let mut client = Client::new(config, &StorageOptions::new(), Arc::default());
         let names_header = |client: &Client| {
-            let response = Response { status: StatusCode::BAD_REQUEST, aws_error: None, body: Vec::new() };
+            let response =
+                Response { status: StatusCode::BAD_REQUEST, aws_error: None, body: Vec::new(), signed_with: None };
             let failure = client.meaning("GET", response, Effect::Repeatable).unwrap_err();
             failure.problem.next.contains(DELEGATION[0].0)
         };

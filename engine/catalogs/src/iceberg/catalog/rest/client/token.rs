@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
+use skein_engine_storage::files::KeyName;
 use skein_model::data_plane::Failure;
 use skein_model::secret::Secret;
 
@@ -69,10 +70,10 @@ impl Client {
     }
 
     /// Gives up the token or the keys that the catalog has refused. Returns whether there are others.
-    pub(super) fn give_up(&self, refused: Option<&Secret>) -> Result<bool, Failure> {
+    pub(super) fn give_up(&self, refused: Option<&Secret>, keys: Option<KeyName>) -> Result<bool, Failure> {
         if let Some(Ok(CloudIdentity::Aws(signer))) = &self.cloud {
             return self
-                .wait(signer.renew())?
+                .wait(signer.renew(keys))?
                 .map_err(|error| self.failure(error.cause, Effect::Repeatable, &error.why));
         }
         let mut held = self.held_token();
