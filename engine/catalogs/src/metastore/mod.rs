@@ -39,8 +39,6 @@ pub(crate) use write::NewTable;
 
 /// Partitions that are asked for at once: an answer of some megabytes at most, and few enough for the metastore's own limits.
 const PAGE: usize = 500;
-/// A table with fewer partitions than this is read without asking for their names first.
-const FEW_PARTITIONS: u8 = 100;
 /// Field of `NoSuchObjectException` in the answers to `get_table_req` and `get_table`.
 const NO_SUCH_TABLE: i16 = 2;
 
@@ -173,23 +171,9 @@ impl Session {
         self.call("get_partition_names", &arguments, None, TType::List, wire::texts)
     }
 
-    /// Like [`Self::partitions`] for all of them. It saves a call for a small table, and costs one more for a large one.
-    pub fn all_partitions(&mut self, name: &TableName, each: impl FnMut(Partition)) -> Result<(), MetastoreError> {
-        let arguments = naming(name, [(3, Value::Short(FEW_PARTITIONS.into()))]);
-        let first = self.call("get_partitions", &arguments, None, TType::List, |input| {
-            wire::list(input, TType::Struct, objects::partition)
-        });
-        match first {
-            Ok(all) if all.len() < usize::from(FEW_PARTITIONS) => all.into_iter().for_each(each),
-            Ok(_) | Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => {
-                self.partitions(name, |_| true, each)?
-            }
-            Err(error) => return Err(error),
-        }
-        Ok(())
-    }
-
     /// Shows `each` partition of a table. Their objects come in pages, and none is kept here.
+    ///
+    /// Their names are read without a limit, because a filter hook can make a limited answer look complete.
     pub fn partitions(
         &mut self,
         name: &TableName,

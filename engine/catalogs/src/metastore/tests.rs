@@ -269,39 +269,6 @@ fn twenty_thousand_partitions_come_in_forty_pages() {
 }
 
 #[test]
-fn all_partitions_take_one_call_unless_its_answer_may_be_incomplete() {
-    const PAGED: &[&str] = &["get_partitions", "get_partition_names", "get_partitions_by_names"];
-    for (count, is_known, expected) in
-        [(99, true, &PAGED[..1]), (100, true, PAGED), (130, true, PAGED), (3, false, PAGED)]
-    {
-        let names: Vec<String> = (0..count).map(|number| format!("k={number}")).collect();
-        let (asked, calls) = std::sync::mpsc::channel();
-        let stored = names.clone();
-        let address = stand_in::start(move |call, sequence| {
-            asked.send(call.to_owned()).unwrap();
-            let all: Vec<&str> = stored.iter().map(String::as_str).collect();
-            let sent = if call == "get_partitions" { &all[..all.len().min(100)] } else { &all[..] };
-            Reaction::Send(match call {
-                "get_partitions" if !is_known => unknown(call, sequence),
-                "get_partition_names" => reply(call, sequence, TType::List, |output| texts(output, &all)),
-                _ => reply(call, sequence, TType::List, |output| {
-                    let size = i32::try_from(sent.len()).unwrap();
-                    output.write_list_begin(&TListIdentifier::new(TType::Struct, size)).unwrap();
-                    for name in sent {
-                        structure(output, |output| field(output, 1, TType::List, |output| texts(output, &[name])));
-                    }
-                }),
-            })
-        });
-        let mut values = Vec::new();
-        let mut session = Session::open(config(&[address]).service()).unwrap();
-        session.all_partitions(&"m.plays".parse().unwrap(), |partition| values.extend(partition.values)).unwrap();
-        assert_eq!(values, names);
-        assert_eq!(Vec::from_iter(calls.try_iter()), expected);
-    }
-}
-
-#[test]
 fn a_transactional_table_is_refused_at_once_where_the_metastore_only_knows_the_name_of_the_call_for_write_ids() {
     let failure = |answer: fn(&str, i32) -> Vec<u8>| {
         let address = stand_in::start(move |call, sequence| Reaction::Send(answer(call, sequence)));

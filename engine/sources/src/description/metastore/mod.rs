@@ -205,7 +205,7 @@ impl MetastoreTables {
         if !table.partition_columns.is_empty() {
             let mut own = Own::of(&table.storage, &table.properties, self.config.hive_version);
             let asked = TableName::new(in_catalog(catalog, &name.database), &name.table);
-            session.all_partitions(&asked, |partition| partitions.push(own.place(partition)))?;
+            session.partitions(&asked, |_| true, |partition| partitions.push(own.place(partition)))?;
         }
         Ok(Some(description(table, partitions)))
     }
