@@ -11,7 +11,7 @@ use skein_model::data_plane::{BatchRequest, Failure, SparkExport, StagingId};
 use skein_model::sums::SignedSum;
 use skein_model::time::zone::Zone;
 
-use super::{StagingFolder, unusable};
+use super::{StagingFolder, unreadable, unusable};
 use crate::hiveserver2::Rows;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -82,6 +82,6 @@ impl ExportRecord {
     pub(crate) fn load(folder: &StagingFolder<'_>, request: &BatchRequest, file: u32) -> Result<Self, Failure> {
         let location = location(folder, request, file);
         let record = folder.files.read(&location).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
-        record.map_err(|error| unusable(format!("{location} cannot be read: {error}")))
+        record.map_err(|error| unreadable(&location, &error))
     }
 }

@@ -4,10 +4,12 @@ mod definition;
 mod export;
 mod staging;
 
+use std::error::Error;
 use std::time::{Duration, Instant};
 
 use skein_engine_storage::cancel::Cancel;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::classify::{RequestEffect, classify};
+use skein_engine_storage::failure::{cause_of, internal};
 use skein_engine_storage::files::Files;
 use skein_model::connection::LegacyEngine;
 use skein_model::data_plane::{Failure, SparkRequest, StagingId};
@@ -83,6 +85,11 @@ fn unfit(planned: &PlannedSpark, why: &str) -> Failure {
 pub(crate) fn unusable(why: String) -> Failure {
     let next = "Skein retries with a new staging table; check that Spark and every node see the same staging folder";
     Failure::transient(Problem::new(Code::SparkFailed, "Spark's result cannot be used", why, next))
+}
+
+/// The failure of reading a file of a staging table. It still shows throttling, an outage and refused credentials.
+pub(crate) fn unreadable(location: &str, error: &(dyn Error + 'static)) -> Failure {
+    classify(cause_of(error), RequestEffect::Harmless, unusable(format!("{location} cannot be read: {error}")).problem)
 }
 
 /// Every failure is retried: a lost executor and a wrong statement look alike.

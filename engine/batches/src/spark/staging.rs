@@ -9,6 +9,7 @@ use skein_engine_storage::files::{Files, Unpublished};
 use skein_model::connection::is_object;
 use skein_model::data_plane::{Failure, StagingId, StagingScope, StagingTable};
 use skein_model::ids::MigrationId;
+use skein_model::problem::ProblemKind;
 
 use super::unusable;
 
@@ -51,8 +52,13 @@ impl<'a> StagingFolder<'a> {
     /// The data files of the table's first commit. Files of failed tasks, and of a statement that ran twice, are not among them.
     pub(crate) fn data_files(&self, id: StagingId) -> Result<Vec<ListedFile>, Failure> {
         let folder = self.of_table(id);
-        let contents = Contents::read(self.files, &format!("{folder}/metadata/v2.metadata.json"))
-            .map_err(|failure| unusable(format!("its commit cannot be read: {}", failure.problem.why)))?;
+        let contents =
+            Contents::read(self.files, &format!("{folder}/metadata/v2.metadata.json")).map_err(|failure| {
+                if failure.unavailable.is_some() || failure.problem.kind() == Some(ProblemKind::CredentialsRefused) {
+                    return failure;
+                }
+                unusable(format!("its commit cannot be read: {}", failure.problem.why))
+            })?;
         let inside = |file: &ListedFile| match file.location.split_once(&format!("/{id}/")) {
             Some((_, path)) if !path.split('/').any(|step| step == "..") => {
                 Ok(ListedFile { location: format!("{folder}/{path}"), ..file.clone() })

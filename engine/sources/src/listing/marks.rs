@@ -2,6 +2,7 @@
 //!
 //! In: the names in the walked folders, and in those around a partition or a folder of data files. Out: one refusal.
 
+use std::cell::Cell;
 use std::ffi::OsString;
 use std::io;
 use std::path::Path;
@@ -90,11 +91,21 @@ impl Walk<'_> {
                 Ok(search) => search,
                 Err(error) => return self.findings.add(unreadable(around, &error)),
             };
+            let outage = Cell::new(None);
             let within = |name: &str| {
-                let entries = places.entries(&around.join(name)).unwrap_or_default();
+                let entries = places.entries(&around.join(name)).unwrap_or_else(|error| {
+                    if is_outage(&error) {
+                        outage.set(Some(error));
+                    }
+                    Vec::new()
+                });
                 texts(entries.into_iter().map(|entry| entry.name).collect())
             };
-            match ManagedFormat::of_names(search.found.iter().copied(), within) {
+            let format = ManagedFormat::of_names(search.found.iter().copied(), within);
+            if let Some(error) = outage.take() {
+                return self.findings.add(unreadable(around, &error));
+            }
+            match format {
                 Some((ManagedFormat::Iceberg, _)) if self.subfolders.may_be_migrated && around == self.root => {}
                 Some((keeper, name)) => self.keep(&keeper, &format!("{} has {name:?}", around.display())),
                 None if is_part && search.is_incomplete => self.findings.note(unchecked_surroundings(self.root)),

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use skein_engine_storage::failure::is_outage;
 use skein_engine_storage::places::Places;
 use skein_model::ids::TableName;
 
@@ -32,11 +33,11 @@ pub(super) fn found(places: &Places, warehouse: &Path) -> io::Result<BTreeSet<Ta
     for folder in folders(places, warehouse)? {
         let name = folder.name.to_lowercase();
         if let Some(database) = name.strip_suffix(DATABASE_ENDING) {
-            add_all(places, database, &folder.path, &mut tables);
-        } else if holds_data(places, &folder.path) {
+            add_all(places, database, &folder.path, &mut tables)?;
+        } else if holds_data(places, &folder.path)? {
             add(DEFAULT_DATABASE, &name, &mut tables);
         } else {
-            add_all(places, &name, &folder.path, &mut tables);
+            add_all(places, &name, &folder.path, &mut tables)?;
         }
     }
     Ok(tables)
@@ -56,7 +57,11 @@ pub(super) fn folder_of(
     }
     let list = || candidates(places, warehouse, table);
     let is_table = |path: &Path| {
-        if path.parent() == Some(warehouse) { holds_data(places, path) } else { places.is_folder(path) }
+        if path.parent() == Some(warehouse) {
+            holds_data(places, path).unwrap_or(false)
+        } else {
+            places.is_folder(path)
+        }
     };
     recent.find(table, is_table, list)
 }
@@ -68,7 +73,7 @@ fn candidates(places: &Places, warehouse: &Path, wanted: &TableName) -> io::Resu
     for name in [&format!("{}{DATABASE_ENDING}", wanted.database), &wanted.database] {
         for database in top.iter().filter(|folder| folder.name.to_lowercase() == *name) {
             // An unreadable database has no table that can be found.
-            for folder in folders(places, &database.path).unwrap_or_default() {
+            for folder in or_empty(folders(places, &database.path))? {
                 tables.entry(folder.name.to_lowercase()).or_insert(folder.path);
             }
         }
@@ -76,7 +81,7 @@ fn candidates(places: &Places, warehouse: &Path, wanted: &TableName) -> io::Resu
     if wanted.database == DEFAULT_DATABASE {
         for folder in top {
             let name = folder.name.to_lowercase();
-            if name != wanted.table || holds_data(places, &folder.path) {
+            if name != wanted.table || holds_data(places, &folder.path)? {
                 tables.entry(name).or_insert(folder.path);
             }
         }
@@ -84,15 +89,23 @@ fn candidates(places: &Places, warehouse: &Path, wanted: &TableName) -> io::Resu
     Ok(tables)
 }
 
-fn add_all(places: &Places, database: &str, folder: &Path, tables: &mut BTreeSet<TableName>) {
+fn add_all(places: &Places, database: &str, folder: &Path, tables: &mut BTreeSet<TableName>) -> io::Result<()> {
     // A dot separates the two parts of a name, so the tables of such a folder cannot be named one by one.
     if database.is_empty() || database.contains('.') {
-        return add(DEFAULT_DATABASE, &folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase(), tables);
+        add(DEFAULT_DATABASE, &folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase(), tables);
+        return Ok(());
     }
     match folders(places, folder) {
         Ok(found) => found.iter().for_each(|table| add(database, &table.name.to_lowercase(), tables)),
+        Err(error) if is_outage(&error) => return Err(error),
         Err(error) => add(database, &unreadable_name(&error), tables),
     }
+    Ok(())
+}
+
+/// Takes an unreadable folder for empty, unless the error says nothing about that folder.
+fn or_empty<T>(listed: io::Result<Vec<T>>) -> io::Result<Vec<T>> {
+    listed.or_else(|error| if is_outage(&error) { Err(error) } else { Ok(Vec::new()) })
 }
 
 /// Stands for the tables of a database that cannot be listed.
@@ -116,20 +129,20 @@ fn folders(places: &Places, folder: &Path) -> io::Result<Vec<Folder>> {
 
 /// Whether the folder is a database: it has no data of its own, and a folder that has.
 pub(super) fn holds_tables(places: &Places, folder: &Path) -> bool {
-    !holds_data(places, folder)
-        && folders(places, folder).is_ok_and(|all| all.iter().any(|one| holds_data(places, &one.path)))
+    holds_data(places, folder).is_ok_and(|has_data| !has_data)
+        && folders(places, folder).is_ok_and(|all| all.iter().any(|one| holds_data(places, &one.path).unwrap_or(false)))
 }
 
 /// Whether the folder is a table: it has partitions, files or a Delta log of its own.
-fn holds_data(places: &Places, folder: &Path) -> bool {
-    let Ok(entries) = places.entries(folder) else { return false };
+fn holds_data(places: &Places, folder: &Path) -> io::Result<bool> {
+    let entries = or_empty(places.entries(folder))?;
     // A database has the markers of its tables' folders.
     let marks_table = |name: &str| name.strip_suffix(FOLDER_MARK).is_some_and(|marked| !is_value(marked));
-    entries.iter().any(|entry| {
+    Ok(entries.iter().any(|entry| {
         let shown = entry.name.to_str().filter(|name| !name.starts_with(['.', '_']));
         entry.name == LOG_FOLDER
             || shown.is_some_and(|name| (!entry.folder && !marks_table(name)) || name.contains('='))
-    })
+    }))
 }
 
 #[cfg(test)]
@@ -145,6 +158,12 @@ mod tests {
         }
         fs::write(root.path().join("loose.txt"), "x").unwrap();
         root
+    }
+
+    #[test]
+    fn a_folder_is_not_taken_for_empty_in_an_outage() {
+        assert!(or_empty::<u8>(Err(io::ErrorKind::PermissionDenied.into())).unwrap().is_empty());
+        assert!(or_empty::<u8>(Err(io::ErrorKind::ConnectionRefused.into())).is_err());
     }
 
     #[test]

@@ -11,7 +11,7 @@ use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
 
 use super::work::Work;
-use crate::spark::{StagingFolder, unusable};
+use crate::spark::{StagingFolder, unreadable};
 pub(super) use exported::ExportReader;
 pub(super) use written::SparkFiles;
 
@@ -33,8 +33,4 @@ fn open(work: &Work<'_>, location: &str) -> Result<ParquetRecordBatchReaderBuild
     opened.will_decode(builder.metadata().row_groups(), &ProjectionMask::all());
     let batch_rows = skein_engine_rows::batch_size::rows_at_once(builder.metadata(), work.batch_rows);
     Ok(builder.with_batch_size(batch_rows))
-}
-
-fn unreadable(location: &str, error: &dyn std::fmt::Display) -> Failure {
-    unusable(format!("{location} cannot be read: {error}"))
 }
