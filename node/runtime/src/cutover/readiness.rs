@@ -168,7 +168,7 @@ pub async fn judge(core: &Core, policy: &Policy, tables: &[ReadinessTable], fres
     let (entries, views, commits) = futures::future::join3(
         entries(core, connection, tables, freshness),
         views(core, connection, freshness),
-        commits_by_first(core, &ids, freshness),
+        commits(core, ids, freshness),
     )
     .await;
     ServiceFacts { entries, views, commits }.judge(core, policy, tables, freshness).await

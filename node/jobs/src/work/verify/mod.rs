@@ -55,7 +55,8 @@ impl Worker {
             && published.forgotten_handover(core, &planner.base).is_none()
             && let Some(entry) = self.plan_compaction(migration, &planner, &others).await?
         {
-            return Ok(entry);
+            // A commit that the catalog refuses would leave the compaction with an open intent.
+            return Ok(self.prepare_hand_over(migration, published, &planner.index).await?.unwrap_or(entry));
         }
         let (index, Judgement { survey, accepted }) = (&planner.index, &others.target);
         let mut findings = Findings::new(index.clone(), planner.base.version);

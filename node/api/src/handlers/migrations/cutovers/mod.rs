@@ -166,7 +166,7 @@ async fn service_facts(
     let core = &api.core;
     let source = &policy.spec.source.connection;
     let commits = async {
-        if probes_each {
+        if probes_each || policy.spec.cutover_gates().contains(&ReadinessKey::Catalog) {
             readiness::commits(core, migrations, Freshness::Now).await
         } else {
             readiness::commits_by_first(core, &migrations, Freshness::Now).await
