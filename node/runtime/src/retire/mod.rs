@@ -108,14 +108,18 @@ async fn stored_record(core: &Core, table: &Migration) -> Result<Option<Retireme
 pub async fn stored_advice(core: &Core, table: &Migration, caller: &str) -> Result<Option<Retirement>, DocumentError> {
     // The request is older than every fact of the advice, however long the table took to read.
     let is_recent = |at: u64| Duration::from_millis(core.now().abs_diff(at)) <= MAX_AGE;
-    let is_asked = table.retirement_request().is_some_and(|request| request.actor == caller && is_recent(request.at_millis));
+    let is_asked =
+        table.retirement_request().is_some_and(|request| request.actor == caller && is_recent(request.at_millis));
     let is_last_word = table.task().is_none()
         && table.following.as_ref().is_some_and(|following| following.task_problem.is_none())
         && table.handover().is_some_and(|handover| !handover.is_dropped);
     if !is_asked || !is_last_word {
         return Ok(None);
     }
-    Ok(stored_record(core, table).await?.map(|record| record.advice).filter(|advice| advice.withheld.is_empty() && advice.unmoved_consumers.is_empty()))
+    Ok(stored_record(core, table)
+        .await?
+        .map(|record| record.advice)
+        .filter(|advice| advice.withheld.is_empty() && advice.unmoved_consumers.is_empty()))
 }
 
 /// Reads the new table and the source of a table that was handed over. A merge has facts for each of its tables.

@@ -8,11 +8,13 @@ use std::sync::Arc;
 use skein_decisions::index::small_files::Occasion;
 use skein_decisions::index::{CopiedPartitions, SourceTables, TableIndex};
 use skein_decisions::round::{Observation, Settled, TableWatch, compaction, next_slot};
+use skein_ledger::cutover::CutoverStep;
 use skein_ledger::entry::Fence;
 use skein_ledger::following::Lag;
 use skein_ledger::{Entry, Migration, State};
 use skein_model::ids::{Generation, MigrationId, TableName, TableUuid};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::PartitionScope;
 use skein_model::shown::partitions;
 use skein_model::time::backoff::Backoff;
 use skein_policy::{Follow, Policy, Revision};
@@ -203,7 +205,11 @@ impl Poll {
                 memory.copied.insert(Arc::new(CopiedPartitions::of(&index))).clone()
             }
         };
-        let (scope, known_version) = memory.watch.scope(&copied, &self.follow, began);
+        let (mut scope, known_version) = memory.watch.scope(&copied, &self.follow, began);
+        // Only the final proof would find a backfill, and the writers would wait for a second quiet time after it.
+        if core.ledger.read(|state| is_quiet(state, self.fence.migration)) {
+            scope = PartitionScope::All;
+        }
         let team = &self.policy.metadata.owner;
         let listing = crate::published::listing::list_all(
             core,
@@ -283,4 +289,9 @@ impl Poll {
         core.record(entry).await?;
         Ok(())
     }
+}
+
+fn is_quiet(state: &State, id: MigrationId) -> bool {
+    let cutover = state.migration(id).and_then(|table| state.cutover_of(table));
+    cutover.is_some_and(|cutover| cutover.step == CutoverStep::Quiet)
 }
