@@ -111,10 +111,11 @@ async fn plan_knowing(
         Some(Readiness::Without(busy)) => busy,
         None => BTreeSet::new(),
     };
-    let observed = Subject { observation: listing.observation.clone(), ..subject.clone() };
-    let inspection = observed
-        .inspect_sources(core, &policy, Reach::Scope(sources.scope(first::scope(&busy))), Known::Opaque(opaque))
-        .await?;
+    let scope = first::scope(&busy);
+    let observation = first::settled_observation(&listing, &scope, &follow, core.now());
+    let observed = Subject { observation, ..subject.clone() };
+    let inspection =
+        observed.inspect_sources(core, &policy, Reach::Scope(sources.scope(scope)), Known::Opaque(opaque)).await?;
     let found = inspection.opaque_tables();
     if found.len() > opaque.len() {
         return Box::pin(plan_knowing(core, policy, (subject, generation), since, &found)).await;

@@ -2,6 +2,7 @@
 //! to the first rounds. A table that is not followed has no such rounds, and is refused while a job writes it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use skein_ledger::entry::RulesApproval;
 use skein_model::defects::{self, Defect};
@@ -108,6 +109,21 @@ pub fn scope(busy: &BTreeSet<Partition>) -> PartitionScope {
     if busy.is_empty() { PartitionScope::All } else { PartitionScope::Except(busy.clone()) }
 }
 
+/// The observation that an inspection of `scope` may start from, if its plan publishes rows. Only a second listing can show that
+/// an upload is still going on, so there is none while a file in the scope is younger than `settle`.
+#[must_use]
+pub fn settled_observation(
+    listing: &SourceListing,
+    scope: &PartitionScope,
+    follow: &Follow,
+    now: u64,
+) -> Option<Arc<str>> {
+    let observation = listing.observation.clone()?;
+    let settled_at = now.saturating_sub(follow.settle.millis());
+    let mut read = listing.files.iter().filter(|file| !scope.skips(&file.partition));
+    (listing.is_atomic || read.all(|file| file.modified_nanos / 1_000_000 <= settled_at)).then_some(observation)
+}
+
 /// Plans the first copy from a listing and the inspection that followed it. `None` if no partition stood still between them.
 #[must_use]
 pub fn plan(
@@ -154,6 +170,19 @@ mod tests {
 
     const NOW: u64 = 1 << 40;
     const DAY: u64 = 24 * 60 * 60 * 1000;
+
+    #[test]
+    fn an_inspection_lists_again_if_it_reads_a_recent_file() {
+        let is_passed_on = |file_age: u64, scope: PartitionScope| {
+            let files = fixture::plan(None).source.files;
+            let mut listing = SourceListing { files, observation: Some("{}".into()), ..SourceListing::default() };
+            listing.files.update(|file| file.modified_nanos = (NOW - file_age) * 1_000_000);
+            settled_observation(&listing, &scope, &Follow::default(), NOW).is_some()
+        };
+        assert!(is_passed_on(DAY, PartitionScope::All));
+        assert!(!is_passed_on(1_000, PartitionScope::All));
+        assert!(is_passed_on(1_000, PartitionScope::NoFiles));
+    }
 
     #[test]
     fn a_temporary_folder_above_the_partitions_stops_a_copy_only_while_it_and_a_file_are_recent() {

@@ -16,12 +16,12 @@ use crate::work::Worker;
 use crate::work::error::WorkError;
 
 impl Worker {
-    /// Inspects these partitions of the job's `listing`, and whatever else the round's plan depends on.
+    /// Inspects these partitions, and whatever else the round's plan depends on. It asks again for all that the `observation` lacks.
     pub(in crate::work) async fn inspect(
         &self,
         planner: &RoundPlanner,
         sources: &SourceTables,
-        listing: &SourceListing,
+        observation: Option<Arc<str>>,
         reach: Reach,
         purpose: InspectionPurpose,
     ) -> Result<Inspection, WorkError> {
@@ -30,7 +30,6 @@ impl Worker {
         let migration = self.migration()?;
         let inferred = (migration.step() == skein_ledger::Phase::Preparation).then(|| migration.inferred.clone());
         let target = planner.index.rules.target.name.clone();
-        let observation = listing.observation.clone();
         let subject =
             Subject { dataset, target, inferred, observation, ..Subject::of_tables(&migration, sources.datasets()) };
         let known = Known::Published(&planner.index.rules, purpose);

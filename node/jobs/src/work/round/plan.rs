@@ -5,7 +5,7 @@ use std::sync::Arc;
 use skein_decisions::cutover::blocker::is_missing_table;
 use skein_decisions::guard::{self, JudgedPartitions};
 use skein_decisions::index::CopiedPartitions;
-use skein_decisions::round::{RoundPlanner, RoundPlanning};
+use skein_decisions::round::{RoundPlanner, RoundPlanning, first};
 use skein_ledger::following::Lag;
 use skein_ledger::migration::RoundTrigger;
 use skein_ledger::tasks::Task;
@@ -179,7 +179,9 @@ impl Worker {
                     is_complete = true;
                     continue;
                 };
-                let found = self.inspect(&planner, sources, &listing, reach, InspectionPurpose::Round).await?;
+                let follow = planner.policy.spec.follow.unwrap_or_default();
+                let observation = first::settled_observation(&listing, &scope, &follow, self.core.now());
+                let found = self.inspect(&planner, sources, observation, reach, InspectionPurpose::Round).await?;
                 // A file that a writer removed meanwhile is no problem of the table.
                 if !found.problems.is_empty()
                     && within(&*self.list(&planner, sources, scope.clone()).await?, &scope) != within(&listing, &scope)

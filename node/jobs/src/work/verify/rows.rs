@@ -120,13 +120,14 @@ impl Worker {
         let purpose = InspectionPurpose::Verification;
         let listed = listing.clone();
         if self.with(planner, move |planner| planner.may_verify_as_recorded(&listed, reads_changed)).await? {
-            let declared =
-                self.inspect(planner, sources, listing, Reach::Scope(PartitionScope::NoFiles), purpose).await?;
+            let declared = self
+                .inspect(planner, sources, listing.observation.clone(), Reach::Scope(PartitionScope::NoFiles), purpose)
+                .await?;
             if let Some(inspection) = planner.completed_as_recorded(listing, declared) {
                 return Ok(inspection);
             }
         }
-        self.inspect(planner, sources, listing, Reach::Scope(sources.scope(scope)), purpose).await
+        self.inspect(planner, sources, listing.observation.clone(), Reach::Scope(sources.scope(scope)), purpose).await
     }
 
     /// Compares the sums of the batches, and runs the checks and the witness.
