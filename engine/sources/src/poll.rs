@@ -29,7 +29,7 @@ impl HiveSource {
     pub fn list_partitions(&self, request: &ListRequest) -> Result<SourceListing, Failure> {
         let asked = AskedPartitions { scope: &request.scope, window: request.reading.window.as_deref() };
         let entry = self.entry(&request.dataset, asked)?;
-        let is_passed_on = request.is_inspected_next && entry.as_ref().is_none_or(TableEntry::is_small);
+        let is_passed_on = request.is_inspected_next && entry.as_ref().is_none_or(TableEntry::may_be_passed_on);
         let observed_entry = if is_passed_on { entry.clone() } else { None };
         let (description, described_by) = self.described(&request.dataset, entry, false)?;
         let roots = self.roots();

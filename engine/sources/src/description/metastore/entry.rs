@@ -20,9 +20,10 @@ pub(crate) struct TableEntry {
 }
 
 impl TableEntry {
-    /// Whether it takes at most some megabytes.
-    pub(crate) fn is_small(&self) -> bool {
-        self.partitions.len() + self.unasked.count() <= 20_000
+    /// Whether a later inspection may use it. It must take at most some megabytes, and have no write ids: after a compaction,
+    /// older ids select none of a partition's files.
+    pub(crate) fn may_be_passed_on(&self) -> bool {
+        self.acid.is_none() && self.partitions.len() + self.unasked.count() <= 20_000
     }
 
     /// The entry as it would have been read for `scope`. `None` if it lacks a partition of that scope.

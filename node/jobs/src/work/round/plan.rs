@@ -162,6 +162,7 @@ impl Worker {
         let mut listing = self.list(&planner, sources, scope.clone()).await?;
         let mut is_complete = self.needs_all(&planner, &copied, &listing).await?;
         let mut was_overtaken = false;
+        let mut is_first_pass = true;
         loop {
             if !listing.skipped.is_empty() && (is_complete || listing.is_atomic) {
                 listing = self.list(&planner, sources, PartitionScope::All).await?;
@@ -180,7 +181,12 @@ impl Worker {
                     continue;
                 };
                 let follow = planner.policy.spec.follow.unwrap_or_default();
-                let observation = first::settled_observation(&listing, &scope, &follow, self.core.now());
+                // A further pass may be due to a change of the source, which the observation would hide.
+                let observation = if is_first_pass {
+                    first::settled_observation(&listing, &scope, &follow, self.core.now())
+                } else {
+                    None
+                };
                 let found = self.inspect(&planner, sources, observation, reach, InspectionPurpose::Round).await?;
                 // A file that a writer removed meanwhile is no problem of the table.
                 if !found.problems.is_empty()
@@ -190,6 +196,7 @@ impl Worker {
                 }
                 inspection = Some(found);
             }
+            is_first_pass = false;
             match self.with(&planner, move |planner| guarded_plan(planner, &narrowed, inspection, is_complete)).await? {
                 RoundPlanning::NeedsAll if !is_complete => is_complete = true,
                 RoundPlanning::Ready(mut plan, mut approval) => {
