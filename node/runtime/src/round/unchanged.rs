@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use skein_decisions::index::small_files::Occasion;
 use skein_decisions::round::compaction;
+use skein_decisions::schedule::has_heavy_preparation;
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
@@ -55,7 +56,8 @@ pub async fn is_unchanged(core: &Core, id: MigrationId) -> Result<bool, FollowEr
 
 /// A table of its own with one source, of which the ledger knows no open work and no difference.
 fn at_rest(core: &Core, state: &State, id: MigrationId) -> Option<(Migration, Arc<Policy>)> {
-    let migration = state.migration(id)?;
+    // Many tables are judged at once, each with its whole index and listing. The scheduler limits the syncs of large ones.
+    let migration = state.migration(id).filter(|migration| !has_heavy_preparation(migration))?;
     let policy = core.policy_of(migration, state)?;
     let is_plain = migration.merged.is_empty() && !migration.is_change() && !migration.is_handed_over();
     let is_idle = state.allows_sync(migration).is_ok()

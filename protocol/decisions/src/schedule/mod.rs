@@ -25,7 +25,7 @@ use crate::machine::{self, Step};
 pub(crate) use after::Waits;
 pub use after::waits_for;
 pub use limits::{BatchLimit, BatchLimits};
-pub use size::is_small;
+pub use size::{has_heavy_preparation, is_small};
 pub use skein_ledger::state::{cycle, cycle_with};
 pub use turns::{BYPASS, PATIENCE_MILLIS, Turns};
 

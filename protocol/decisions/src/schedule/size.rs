@@ -19,6 +19,7 @@ pub fn is_small(state: &State, migration: &Migration) -> bool {
 }
 
 /// Whether the table's preparation may read or hold many bytes. A first plan may, because it is what finds out the size.
-pub(super) fn has_heavy_preparation(migration: &Migration) -> bool {
+#[must_use]
+pub fn has_heavy_preparation(migration: &Migration) -> bool {
     migration.known_bytes().is_none_or(|bytes| bytes > LIGHT_PREPARATION_BYTES)
 }

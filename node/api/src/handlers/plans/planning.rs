@@ -24,6 +24,9 @@ use crate::handlers::policies::{may_apply, select};
 use crate::request::auth::Caller;
 use crate::selecting::named_views;
 
+/// Tables at once for each slot, unless they are sampled. Each holds a whole listing or plan in memory.
+const WHOLE_TABLES_PER_SLOT: usize = 2;
+
 /// A policy and the datasets that it selects, ready to be planned.
 pub struct Planning {
     core: Arc<Core>,
@@ -183,7 +186,12 @@ impl Planning {
             tokio::spawn(task.boxed());
             result
         };
-        stream::iter(tables).map(spawn).buffered(self.core.budget.size())
+        let width = if self.is_sampled {
+            self.core.budget.size()
+        } else {
+            (self.core.config.slots * WHOLE_TABLES_PER_SLOT).max(1)
+        };
+        stream::iter(tables).map(spawn).buffered(width)
     }
 }
 
