@@ -31,7 +31,9 @@ pub async fn is_unchanged(core: &Core, id: MigrationId) -> Result<bool, FollowEr
     let index = published.index(core).await?;
     let rules = &index.rules;
     let has_due_work = !index.held.is_empty() || !compaction::bins(&index, &policy, Occasion::Following).is_empty();
-    if has_due_work || rules.rejects.is_some() || rules.outdated().is_some() {
+    let keys = core.config.masking_keys_of(&policy.metadata.owner);
+    let has_other_key = rules.masking.keys.iter().any(|(name, fingerprint)| keys.get(name) != Some(fingerprint));
+    if has_due_work || has_other_key || rules.rejects.is_some() || rules.outdated().is_some() {
         return Ok(false);
     }
     let has_same_source = match &rules.follow {

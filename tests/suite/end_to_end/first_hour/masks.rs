@@ -67,6 +67,19 @@ fn later_commands_find_the_key_of_a_copy_and_no_file_of_the_lake_has_it() {
 }
 
 #[test]
+fn a_repeated_copy_with_another_key_does_not_take_the_table_for_unchanged() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let keyed = copy("{ column: pin, with: keyedHash, key: pins }", "");
+    run(folder, "mkdir t; printf 'id,pin\\n1,4711\\n' >t/a.csv", 0);
+    run(folder, &format!("SKEIN_MASKING_KEY_pins=a123456789abcdef0123456789abcdef {keyed}"), 0);
+    let count_files = "find lake -name '*.parquet' | wc -l";
+    let before = run(folder, count_files, 0);
+    run(folder, &format!("SKEIN_MASKING_KEY_pins=b123456789abcdef0123456789abcdef {keyed}"), 0);
+    assert_ne!(run(folder, count_files, 0), before, "the table was not written again");
+}
+
+#[test]
 fn a_line_with_a_surplus_field_stops_a_masked_table_or_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
