@@ -31,6 +31,9 @@ def archived_after_the_copy(scene: Scene) -> None:
         expected = scene.published_files(table) + scene.store.keys(f"{SOURCES}/{table}/")[2:]
         require(read.issuperset(expected), f"the verification of db.{table} has not read {set(expected) - read}")
 
+    both = scene.run("verify", "db.plain", "db.ranked").expect(0)
+    require("Archived source files of db." in " ".join(both.stdout.split()), str(both))
+
     scene.run("cutover", "--policy", "plain", "--yes").expect(0, NEEDS_ATTENTION)
     scene.run("cutovers", "1", "--wait").expect(0, NEEDS_ATTENTION)
     scene.run("cutover", "--policy", "plain", "--confirm").expect(0)

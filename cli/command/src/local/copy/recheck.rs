@@ -28,6 +28,9 @@ pub(super) enum Checked {
     Rows,
     /// The source's listing, the manifests, and the length of each data file.
     Metadata,
+    /// Every row of the target, but only the listing of some source files, because of an archive storage class.
+    #[serde(rename = "metadata")]
+    PartlyArchived,
     /// Nothing: its sync was refused.
     Nothing,
     /// Its sync or its verification did not end with an equal table.

@@ -90,7 +90,7 @@ impl CopiedTable {
         row.phase == Phase::Committed
             // A proved table is done, even if the removal of its staged files waits for an outage.
             && row.problem.is_none_or(|code| code == Code::ConnectionResting)
-            && matches!(self.checked(), Checked::Rows | Checked::Metadata)
+            && matches!(self.checked(), Checked::Rows | Checked::Metadata | Checked::PartlyArchived)
             && row.follow.as_ref().is_none_or(rounds::is_complete)
     }
 
@@ -128,16 +128,20 @@ pub(super) fn gather(
     let mut tables = Vec::new();
     let mut has_unremarkable = false;
     for row in rows {
-        let recheck = rechecks.remove(&row.id);
+        let mut recheck = rechecks.remove(&row.id);
         let is_unremarkable = recheck.as_ref().is_some_and(|recheck| recheck.is_unremarkable);
         // The first of them may be the example of how to read a table.
         let needs_report = !is_unremarkable || !has_unremarkable || !output::is_text();
         has_unremarkable |= is_unremarkable;
         let report: Option<Report> = if needs_report { Some(client.part_of(row.id, "report")?) } else { None };
         let mut is_shared = row.is_change;
-        if recheck.as_ref().is_some_and(|recheck| recheck.checked == Checked::Rows) {
+        if let Some(recheck) = recheck.as_mut().filter(|recheck| recheck.checked == Checked::Rows) {
             let verified: Option<VerificationReport> = client.part_of(row.id, "verification")?;
-            is_shared |= verified.is_some_and(|report| report.has_other_rows);
+            is_shared |= verified.as_ref().is_some_and(|report| report.has_other_rows);
+            if let Some(verified) = verified.filter(|report| report.archived.is_some()) {
+                recheck.checked = Checked::PartlyArchived;
+                recheck.events.push(verified.summary);
+            }
         }
         tables.push(CopiedTable {
             row: report.as_ref().map_or(row, |report| &report.migration.row).clone(),
@@ -342,6 +346,8 @@ fn listing(done: &[&CopiedTable], lines: usize) -> String {
         }
         let read_back = if table.checked() == Checked::Metadata {
             "earlier; in sync, and its files are present".to_owned()
+        } else if table.checked() == Checked::PartlyArchived {
+            output::tinted(Tone::Attention, "archived source files were not read")
         } else if table.is_only_counted() {
             output::tinted(Tone::Attention, "equal row count; no checksum")
         } else {

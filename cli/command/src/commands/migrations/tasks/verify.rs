@@ -74,6 +74,9 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs) -> Result<Exit> {
         let lists_all = output::is_verbose() || *last || done.len() == 1;
         let equal = done.iter().filter(|row| lists_all && result(row) == Some(Comparison::Equal));
         output::print(&verdicts(explained.iter().copied().chain(equal)))?;
+        if done.len() > 1 && !quick && !output::is_verbose() {
+            print_archived(&done.iter().map(read).collect::<Result<Vec<_>>>()?)?;
+        }
         for table in explained.iter().map(|row| read(row)) {
             let VerifiedTable { dataset, verification, .. } = table?;
             let mut samples = verification.iter().flat_map(|report| &report.findings).flat_map(|one| &one.samples);
@@ -116,6 +119,18 @@ fn print_verdict(equal: usize, asked: usize, state: &str, skipped: &[SkippedTabl
         output::some_of(skipped.iter().map(|table| &table.dataset))
     );
     output::verdict(Tone::Attention, &text)
+}
+
+/// Names the tables with the weaker proof, because the summaries of many tables are not all shown.
+fn print_archived(tables: &[VerifiedTable]) -> Result<()> {
+    let has_archived = |table: &&VerifiedTable| table.verification.as_ref().is_some_and(|one| one.archived.is_some());
+    let names = output::some_of(tables.iter().filter(has_archived).map(|table| &table.dataset));
+    if names.is_empty() {
+        return Ok(());
+    }
+    output::print(&output::fitted(&format!(
+        "Archived source files of {names} were not read again; --verbose says more.\n"
+    )))
 }
 
 fn in_words(result: Option<Comparison>) -> &'static str {
