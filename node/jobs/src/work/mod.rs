@@ -77,7 +77,10 @@ impl Worker {
         let began = self.core.monotonic();
         let work = self.perform(job).instrument(span.clone());
         let work = pin!(match self.budgeted_connection(job) {
-            Some(connection) => self.core.budget.run(&connection, work).left_future(),
+            Some(source) if matches!(job, Job::Batch(_) | Job::Validate) => {
+                self.core.budget.run_transfer(&source, work).left_future().left_future()
+            }
+            Some(connection) => self.core.budget.run(&connection, work).right_future().left_future(),
             None => work.right_future(),
         });
         let end = match self.runner {

@@ -38,6 +38,8 @@ struct ConnectionBudget {
     permits: Arc<Semaphore>,
     /// One for each table that the API works on. There are fewer than permits, so callers never hold all of those.
     callers: Arc<Semaphore>,
+    /// The same limit for the jobs whose calls also wait for a target.
+    transfers: Arc<Semaphore>,
 }
 
 type PermitRequest = BoxFuture<'static, Arc<Result<OwnedSemaphorePermit, AcquireError>>>;
@@ -71,11 +73,29 @@ impl Budget {
         connection: &ConnectionName,
         work: F,
     ) -> impl Future<Output = F::Output> + use<F> {
-        let callers = self.of(connection).callers;
+        self.run_in_share(self.of(connection).callers, connection, work)
+    }
+
+    /// Like [`Self::run`], for a job that reads the connection and uses a target in one call. A stalled target must not hold all
+    /// permits of its source.
+    pub fn run_transfer<F: Future>(
+        &self,
+        connection: &ConnectionName,
+        work: F,
+    ) -> impl Future<Output = F::Output> + use<F> {
+        self.run_in_share(self.of(connection).transfers, connection, work)
+    }
+
+    fn run_in_share<F: Future>(
+        &self,
+        share: Arc<Semaphore>,
+        connection: &ConnectionName,
+        work: F,
+    ) -> impl Future<Output = F::Output> + use<F> {
         let work = self.run(connection, work);
         async move {
             // Work that waited for a second place could wait for ever.
-            let _place = if is_budgeted() { None } else { Some(callers.acquire_owned().await) };
+            let _place = if is_budgeted() { None } else { Some(share.acquire_owned().await) };
             work.await
         }
     }
@@ -84,6 +104,7 @@ impl Budget {
         let new = || ConnectionBudget {
             permits: Arc::new(Semaphore::new(self.size)),
             callers: Arc::new(Semaphore::new(self.size * 3 / 4)),
+            transfers: Arc::new(Semaphore::new(self.size * 3 / 4)),
         };
         self.connections.lock().entry(connection.clone()).or_insert_with(new).clone()
     }
@@ -197,6 +218,13 @@ mod tests {
         let budget = Budget::new(1);
         let _callers = start_all(200, || budget.run_for_caller(&"a".into(), call(1_000))).await;
         assert_eq!(seconds_of(budget.run(&"a".into(), call(1))).await, 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn transfers_to_a_stalled_target_leave_room_for_callers() {
+        let budget = Budget::new(4);
+        let _stalled = start_all(SIZE, || budget.run_transfer(&"a".into(), call(1_000))).await;
+        assert_eq!(seconds_of(budget.run_for_caller(&"a".into(), call(1))).await, 1);
     }
 
     #[tokio::test(start_paused = true)]
