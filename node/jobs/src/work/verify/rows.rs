@@ -61,8 +61,12 @@ impl Worker {
         // A batch of the earlier run may have met an archived file.
         let mut has_met_archived = migration.earlier.is_some();
         let (unread, inspection) = loop {
-            let archived =
-                if has_met_archived { self.archived_files(planner, &listing).await? } else { BTreeSet::new() };
+            let probed =
+                if has_met_archived { self.archived_files(planner, &listing).await } else { Ok(BTreeSet::new()) };
+            let archived = match probed {
+                Ok(archived) => archived,
+                Err(failure) => return Ok(RowReading::Impossible(unreadable_source(self, migration, failure).await?)),
+            };
             let mut unread = None;
             if is_moving || !archived.is_empty() {
                 let listed = listing.clone();
