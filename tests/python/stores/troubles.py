@@ -143,6 +143,28 @@ def renewed_keys(store: Store, folder: Path) -> None:
     require(read < 1.1 * len(content), f"the second command read {read} bytes")
 
 
+def keys_still_expired(store: Store, folder: Path) -> None:
+    """The second sync must first clean up after the stopped one, which the store refuses too."""
+    add_days(store, "t", 1)
+    require(copy(store, folder, KEYS)[0] == 0, "the first copy failed")
+    store.put(f"{SOURCES}/t/dt=1/0.parquet", parquet(pa.table({"id": [1]})), DAY_SECONDS)
+    has_expired = False
+
+    def expire_at_first_data_file(request: Request) -> Response | None:
+        nonlocal has_expired
+        has_expired |= is_new_data(request)
+        return refusal(400, "ExpiredToken") if has_expired and not request.key.startswith("old") else None
+
+    store.fault = expire_at_first_data_file
+    for _ in range(2):
+        code, said = copy(store, folder, KEYS)
+        require(code == 3, said)
+        require("renew the credentials" in said, said)
+    store.fault = None
+    code, said = copy(store, folder, KEYS)
+    require(code == 0, said)
+
+
 def login(store: Store, folder: Path) -> None:
     add_days(store, "t", 1)
     store.fault = lambda request: Response(401) if request.key.startswith("v1/") else None
@@ -153,6 +175,6 @@ def login(store: Store, folder: Path) -> None:
 
 
 if __name__ == "__main__":
-    stories = {story.__name__: story for story in (rate_limit, key_program, expired_keys, renewed_keys, login)}
+    stories = {story.__name__: story for story in (rate_limit, key_program, expired_keys, renewed_keys, keys_still_expired, login)}
     with tempfile.TemporaryDirectory(prefix="skein-trouble-") as temporary, Store() as stand_in:
         stories[sys.argv[2]](stand_in, Path(temporary))

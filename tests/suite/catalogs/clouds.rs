@@ -60,6 +60,11 @@ fn a_copy_continues_from_its_batches_with_renewed_keys() {
 }
 
 #[test]
+fn a_repeated_copy_names_keys_that_are_still_expired() {
+    trouble("keys_still_expired");
+}
+
+#[test]
 fn a_catalog_that_needs_a_login_says_so_at_once() {
     trouble("login");
 }

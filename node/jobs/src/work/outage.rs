@@ -7,8 +7,9 @@ use skein_ledger::entry::Work;
 use skein_ledger::migration::RunKind;
 use skein_ledger::outage::{BlockedJob, OutageCause, OutageChange};
 use skein_ledger::tasks::Task;
-use skein_ledger::{Entry, State};
-use skein_model::data_plane::Failure;
+use skein_ledger::{Entry, Migration, Phase, State};
+use skein_model::data_plane::{Class, Failure};
+use skein_model::problem::ProblemKind;
 use skein_node_runtime::core::outages::{self, FailedJob};
 
 use super::Worker;
@@ -88,10 +89,21 @@ impl Worker {
         matches!(self.context.kind, RunKind::Task(Task::Verify { .. })) && self.core.ledger.read(has_waited)
     }
 
-    /// Ends a clean-up that failed. It has no attempts, so it is repeated whatever the cause.
+    /// Whether a sync or a task waits for a collection that only a person can make succeed. Its own round will name the cause.
+    fn blocks_request(&self, failure: &Failure) -> bool {
+        let is_awaited = |table: &Migration| {
+            let has_sync = table.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
+            table.step() == Phase::Committed && table.has_uncollected_files() && (has_sync || table.task().is_some())
+        };
+        (failure.class == Class::Permanent || failure.problem.kind() == Some(ProblemKind::CredentialsRefused))
+            && self.core.migration_is(self.context.id, is_awaited)
+    }
+
+    /// Ends a clean-up that failed. It has no attempts, so it is repeated, unless it would hold up a request for ever.
     pub(super) async fn cleanup_failed(&self, failure: Failure) -> Result<End, JobError> {
         match self.wait_out(BlockedJob::Cleanup, failure).await {
             ControlFlow::Break(end) => end,
+            ControlFlow::Continue(failure) if self.blocks_request(&failure) => self.leave_files(&failure.problem).await,
             ControlFlow::Continue(failure) => {
                 // This failure has no entry, so the ledger would go on naming an outage that is over.
                 if self.core.known_outage(self.context.id).is_some() {

@@ -160,6 +160,11 @@ impl Worker {
         if problem.code != Code::DocumentMissing {
             return Ok(End::Later(problem));
         }
+        self.leave_files(&problem).await
+    }
+
+    /// Ends the collection without removing the run's unreferenced files.
+    pub(super) async fn leave_files(&self, problem: &Problem) -> Result<End, JobError> {
         tracing::warn!(dataset = %self.context.dataset, %problem, "unreferenced files of the run are not removed");
         self.close(Entry::Collected { fence: self.context.fence, files: 0, bytes: 0 }).await
     }
