@@ -19,17 +19,17 @@ async fn failing_after_four(failure: Failure, spec: &str) -> Site {
     site
 }
 
-/// Ends the trouble, and returns the number of batches that run after `action`.
+/// Ends the trouble, and returns the number of batches that were done before `action` or run after it.
 async fn batches_after(site: &Site, action: &str) -> u64 {
     let done = site.look("a", |table| table.batch_counts().0);
     assert!(done >= 3, "{done} batches are done");
     site.world.heal();
-    let before = site.node.stats().batches_started;
+    let before = site.world.calls(Call::RunBatch);
     site.act(action, "a").await;
     site.until_committed().await;
     site.until_at_rest().await;
     site.assert_whole("a");
-    site.node.stats().batches_started - before + u64::from(done)
+    site.world.calls(Call::RunBatch) - before + u64::from(done)
 }
 
 #[test]
