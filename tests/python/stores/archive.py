@@ -1,5 +1,7 @@
 """Source files that move to an archive storage class keep their length, time and entity tag, and cannot be read."""
 
+from typing import Any
+
 from faults import overwrite, with_one_wrong_bit
 from rig import require, wait_until
 from scene import SOURCES, Scene
@@ -18,7 +20,8 @@ def archived_after_the_copy(scene: Scene) -> None:
     keep_one = [{"keepOne": {"key": ["dt"], "orderBy": [{"column": "id"}]}}]
     for table in tables:
         scene.add_days(table, range(2))
-        scene.copy(table, cutover={"quiet": "1s", "probation": "1s"}, **({"clean": keep_one} if table == "ranked" else {}))
+        rules: dict[str, Any] = {"clean": keep_one} if table == "ranked" else {}
+        scene.copy(table, cutover={"quiet": "1s", "probation": "1s"}, **rules)
         # These get a group of their own, which the archived file does not concern.
         scene.add_days(table, range(2, 4))
         scene.run("sync", f"db.{table}", "--wait").expect(0)

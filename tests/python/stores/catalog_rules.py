@@ -1,6 +1,7 @@
 """The rules of real REST catalogs: allowed locations, keys of KMS, nested namespaces, and the removal of old metadata files."""
 
 import json
+from typing import Any
 
 from placed import WAREHOUSE, PlacingCatalog, error
 from pyiceberg.table.metadata import TableMetadata, TableMetadataUtil
@@ -22,10 +23,10 @@ class StrictCatalog(PlacingCatalog):
     def __init__(self, scene: Scene) -> None:
         self.defaults: dict[str, str] = {}
         self.table_configs: dict[str, dict[str, str]] = {}
-        self.staged: list[dict] = []
+        self.staged: list[dict[str, Any]] = []
         super().__init__(scene)
 
-    def connections(self) -> dict[str, dict]:
+    def connections(self) -> dict[str, Any]:
         connections = super().connections()
         registered = connections["placed"] | {"rest": {"uri": self.endpoint}}
         return connections | {"registered": registered, "outside": registered | {"warehouse": "s3://new/outside"}}
@@ -49,7 +50,7 @@ class StrictCatalog(PlacingCatalog):
                 if body["name"] in self.tables:
                     return error(409, "AlreadyExistsException")
                 content = self.scene.store.objects[location.removeprefix("s3://")].content
-                self.tables[body["name"]] = location, TableMetadataUtil.parse_raw(content)
+                self.tables[body["name"]] = location, TableMetadataUtil.parse_raw(content.decode())
                 return self.load(body["name"])
             case "DELETE", ["namespaces", "db", "tables", name] if self.tables.pop(name, None):
                 return Response(204)

@@ -1,6 +1,7 @@
 """Limits on the requests and bytes of a copy, a round, a verification and a poll, and the report's account of them."""
 
 from collections import Counter
+from typing import Any
 
 from rig import Fault, require, wait_until
 from scene import SOURCES, Scene, random_rows
@@ -114,7 +115,7 @@ def files_are_read_once(scene: Scene) -> None:
         require(reads == Counter(keys), f"{step} has read {dict(reads)}, expected each of {keys} once")
 
     data = "new/w/db/checked/data/"
-    rules = {"clean": [{"dropDuplicates": "exact"}], "validate": {"checks": [{"name": "few", "sql": "count(id) < 5"}]}}
+    rules: dict[str, Any] = {"clean": [{"dropDuplicates": "exact"}], "validate": {"checks": [{"name": "few", "sql": "count(id) < 5"}]}}
     scene.add_days("checked", range(3))
     scene.copy("checked", follow={"every": "366d", "settle": "1s"}, **rules)
     copied = scene.published_files("checked")

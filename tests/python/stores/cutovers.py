@@ -1,6 +1,7 @@
 """The requests and ledger entries for which the writers of a cut-over wait."""
 
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 from costs import require_between
 from rig import require, wait_until
@@ -39,7 +40,7 @@ def write_in_quiet_time(scene: Scene) -> None:
     """The quiet time is too short for a poll, so the final proof must find the write."""
     verify_for_cutover(scene, "written", quiet_seconds=5)
 
-    def shown() -> dict:
+    def shown() -> Any:
         return scene.run("cutovers", "1", "-o", "json").json()
 
     with ThreadPoolExecutor() as pool:

@@ -2,9 +2,11 @@
 
 import json
 import uuid
+from typing import Any
 
 from pyiceberg.catalog.rest import CreateTableRequest, RestCatalog
 from pyiceberg.exceptions import CommitFailedException
+from pyiceberg.partitioning import PartitionSpec
 from pyiceberg.table import CommitTableRequest
 from pyiceberg.table.metadata import TableMetadata, new_table_metadata
 from pyiceberg.table.sorting import UNSORTED_SORT_ORDER
@@ -34,7 +36,7 @@ class PlacingCatalog(Store):
         scene.sections["connections"] = scene.connections() | self.connections()
         scene.start()
 
-    def connections(self) -> dict[str, dict]:
+    def connections(self) -> dict[str, Any]:
         rest = {"uri": self.endpoint, "managedLocations": True}
         return {"placed": {"kind": "iceberg", "warehouse": WAREHOUSE, "rest": rest, "storage": self.scene.store.storage_options()}}
 
@@ -69,16 +71,16 @@ class PlacingCatalog(Store):
         self.tables[name] = location, metadata
         return self.load(name)
 
-    def create(self, body: dict) -> Response:
+    def create(self, body: dict[str, Any]) -> Response:
         asked = CreateTableRequest.model_validate({"location": None, "partition-spec": {"fields": []}, "write-order": None} | body)
         order = asked.write_order or UNSORTED_SORT_ORDER
-        metadata = new_table_metadata(asked.table_schema, asked.partition_spec, order, f"{WAREHOUSE}/{uuid.uuid4()}", dict(asked.properties))
+        metadata = new_table_metadata(asked.table_schema, asked.partition_spec or PartitionSpec(), order, f"{WAREHOUSE}/{uuid.uuid4()}", dict(asked.properties))
         if asked.stage_create:
             return Response(200, body=f'{{"metadata": {metadata.model_dump_json()}}}'.encode())
         self.calls.append(f"create {asked.name}")
         return error(409, "AlreadyExistsException") if asked.name in self.tables else self.keep(asked.name, metadata)
 
-    def commit(self, name: str, body: dict) -> Response:
+    def commit(self, name: str, body: dict[str, Any]) -> Response:
         asked = CommitTableRequest.model_validate(body | {"identifier": {"namespace": ["db"], "name": name}})
         location, base = self.tables[name]
         try:

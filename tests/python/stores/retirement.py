@@ -1,5 +1,7 @@
 """The requests of a retirement, and the advice that is asked for after it."""
 
+from typing import Any
+
 from costs import require_between
 from rig import require, wait_until
 from scene import SOURCES, Scene
@@ -19,7 +21,7 @@ def retirement(scene: Scene) -> None:
     for table in TABLES:
         wait_until(lambda: scene.run("show", f"db.{table}", "-o", "json").json()["next"]["kind"] == "retire", "the end of the probation")
 
-    def retire() -> dict[str, dict]:
+    def retire() -> dict[str, Any]:
         answer = scene.run("retire", "--policy", "wave", "--yes", "-o", "json").expect(0).json()
         return {advice["dataset"]: advice for advice in answer["tables"]}
 

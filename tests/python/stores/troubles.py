@@ -33,7 +33,7 @@ def copy(store: Store, folder: Path, variables: dict[str, str], *options: str) -
         "AWS_ENDPOINT_URL": store.endpoint,
         "AWS_REGION": "us-east-1",
     }
-    command = [Path(sys.argv[1]).resolve() / "skein", "copy", "s3://old/w", f"s3://new/{folder.name}", *options]
+    command = [str(Path(sys.argv[1]).resolve() / "skein"), "copy", "s3://old/w", f"s3://new/{folder.name}", *options]
     done = subprocess.run(command, cwd=folder, env=environment | variables, stdin=subprocess.DEVNULL, capture_output=True, text=True)
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
