@@ -1,6 +1,7 @@
 //! The clauses of the contract: what every pair of a catalog and a place for tables must keep.
 
 use skein_engine_storage::files::Unpublished;
+use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::data_plane::{Outcome, Registered, Replaced, StagedMetadata};
 use skein_model::problem::Code;
 
@@ -166,9 +167,11 @@ pub(crate) fn each_small_object_is_fetched_once_and_one_that_the_store_has_chang
     let files = lake.batch(1);
     assert_eq!(cut.requests(), 0, "the batch decodes the bytes that it sent");
     let validate = |attempt| {
-        let StagedMetadata { table, findings, .. } =
-            lake.try_stage(files.clone(), attempt).expect("the footers are intact");
-        lake.read_with(&table, files.clone(), findings).file_differences
+        ActivityGauge::for_job().within(|| {
+            let StagedMetadata { table, findings, .. } =
+                lake.try_stage(files.clone(), attempt).expect("the footers are intact");
+            lake.read_with(&table, files.clone(), findings).file_differences
+        })
     };
     assert_eq!(validate(1), Vec::<String>::new());
     assert_eq!(cut.requests(), files.len() + 4, "data files, manifest, manifest list, the absent draft and metadata");
