@@ -83,7 +83,7 @@ impl Worker {
             Err(failure) => return self.cleanup_failed(failure).await,
         };
         let mut all = Collected::default();
-        let runs = migration.earlier.as_ref().map_or(fence.run, |earlier| earlier.first_run).0..=fence.run.0;
+        let runs = migration.first_run_to_collect().0..=fence.run.0;
         let tables = [Some(&plan.target), plan.rejects.as_ref().map(|rejects| &rejects.target)];
         let folders: Vec<_> =
             runs.flat_map(|run| tables.into_iter().flatten().map(move |table| (run, table))).collect();

@@ -366,6 +366,20 @@ fn next_run(migration: &mut Migration) {
     }
 }
 
+/// Opens the next run, which keeps nothing and so collects all files of this one. The files of a run with an intent stay, because
+/// readers may have seen its table.
+fn next_run_afresh(migration: &mut Migration, format: Format) {
+    let has_files = migration.uncollected || migration.batch_counts().0 > 0;
+    let may_have_published = migration.intent.is_some() || migration.first_publication().is_some();
+    let first_run = migration.first_run_to_collect();
+    migration.abandoned_since = None;
+    if format >= Format::CONTINUED_RUNS && has_files && !may_have_published {
+        migration.abandoned_since = Some(first_run);
+        migration.uncollected = true;
+    }
+    next_run(migration);
+}
+
 /// Opens the next run, which keeps the finished batches of this one whose source files are unchanged.
 fn next_run_keeping(migration: &mut Migration) {
     migration.end_checking();

@@ -10,7 +10,7 @@ use skein_policy::Approval;
 use skein_wire::Format;
 
 use super::{
-    Stamp, each, end_unpublished, enter, next_run, next_run_keeping, pause, progress, protection, rounds, tasks,
+    Stamp, each, end_unpublished, enter, next_run_afresh, next_run_keeping, pause, progress, protection, rounds, tasks,
     unknown, versions,
 };
 use crate::access::Approval as Given;
@@ -213,7 +213,7 @@ pub(super) fn requested(
                     RequestOutcome::Retried
                 }
                 Request::Retry => {
-                    next_run(migration);
+                    next_run_afresh(migration, stamp.format);
                     RequestOutcome::Retried
                 }
                 Request::Rollback => {

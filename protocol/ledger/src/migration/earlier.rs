@@ -48,6 +48,13 @@ impl Migration {
         }
     }
 
+    /// The first run whose folder may hold its leftovers.
+    #[must_use]
+    pub fn first_run_to_collect(&self) -> Run {
+        let continued_since = self.earlier.as_ref().map_or(self.run, |earlier| earlier.first_run);
+        self.abandoned_since.unwrap_or(continued_since)
+    }
+
     /// Whether its run has finished batches, and was stopped by trouble that says nothing about its data or its plan.
     /// A retry continues such a run.
     #[must_use]
@@ -126,6 +133,36 @@ mod tests {
         scenario.request(id, Request::Cancel);
         assert!(scenario.migration(id).collects());
         assert_eq!(scenario.migration(id).plan_to_collect(), plan);
+    }
+
+    #[test]
+    fn a_fresh_start_collects_the_files_of_all_runs_that_were_given_up() {
+        for (format, first_run) in [(Format::NEWEST, Run(1)), (Format(10), Run(4))] {
+            let (mut scenario, id) = begun(format);
+            scenario.request(id, Request::Pause);
+            scenario.request(id, Request::Retry);
+            scenario.plan_stages(id, vec![2, 3]);
+            fail_and_retry(&mut scenario, id, Code::CastFailed, Class::Permanent);
+            scenario.request(id, Request::Cancel);
+            scenario.request(id, Request::Retry);
+            scenario.commit(id);
+            assert!(scenario.migration(id).collects());
+            assert_eq!(scenario.migration(id).first_run_to_collect(), first_run);
+
+            scenario.fact(Entry::Collected { fence: scenario.fence(id), files: 0, bytes: 0 });
+            assert_eq!(scenario.migration(id).first_run_to_collect(), Run(4));
+        }
+    }
+
+    #[test]
+    fn a_retry_leaves_the_files_of_a_table_that_was_published() {
+        let (mut scenario, id) = begun(Format::NEWEST);
+        fail_and_retry(&mut scenario, id, Code::CastFailed, Class::Permanent);
+        scenario.commit(id);
+        scenario.request(id, Request::Rollback);
+        scenario.fact(Entry::Withdrawn { fence: scenario.fence(id), tombstone: false, until: 0 });
+        scenario.request(id, Request::Retry);
+        assert_eq!(scenario.migration(id).first_run_to_collect(), Run(3));
     }
 
     #[test]

@@ -342,6 +342,8 @@ pub struct Migration {
     pub review: Option<Box<crate::protected::SourceReview>>,
     /// Present from a new mask until the table has it and its clear history is gone.
     pub mask_status: Option<tasks::MaskStatus>,
+    /// The first of the runs that were given up without an intent, until their files are collected.
+    pub abandoned_since: Option<Run>,
 }
 
 impl Migration {

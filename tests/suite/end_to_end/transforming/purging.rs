@@ -296,9 +296,8 @@ fn a_mask_deletes_the_batches_of_a_run_that_a_retry_has_forgotten() {
     let world = World::with(&[("crm.db/people/a.parquet", &people("3, 4"))]);
     let node = world.start();
     let cli = &node.cli;
-    let rules = "validate: { rows: [{ name: known, sql: id <> 3 }] }\nrejects: { maxPercent: 60 }";
-    cli.migrate(&policy("crm", "crm.*", rules));
-    cli.act("cancel", "crm.people");
+    cli.migrate(&policy("crm", "crm.*", ""));
+    cli.act("rollback", "crm.people");
     world.write(&[("crm.db/people/b.parquet", &people("4, 5"))]);
     cli.act("retry", "crm.people");
     cli.run(&["wait", "crm"]).ended_with(3);
@@ -307,7 +306,7 @@ fn a_mask_deletes_the_batches_of_a_run_that_a_retry_has_forgotten() {
     let cancelled = cli.show("crm.people")["row"]["id"].as_str().expect("it has an id").to_owned();
     assert!(has_clear_files(&world, "people"));
 
-    approve_and_wait(cli, &policy("crm", "crm.*", &format!("{rules}\n{MASK}")), 0);
+    approve_and_wait(cli, &policy("crm", "crm.*", MASK), 0);
     cli.expect(&cancelled, "cancelled", "");
     assert!(!has_clear_files(&world, "people"));
 }

@@ -21,7 +21,7 @@ use skein_policy::{changed_keys, keeps_changes};
 use skein_wire::Format;
 
 use super::rounds::{may_propose, pending_mut};
-use super::{Joining, Stamp, end_unpublished, joins, kept, next_run, pause, rounds, tasks};
+use super::{Joining, Stamp, end_unpublished, joins, kept, next_run_afresh, pause, rounds, tasks};
 use crate::access::Approval;
 use crate::entry::{Answer, AppliedPolicy, Entry};
 use crate::migration::history::{ApprovalNeed, HistoryEvent};
@@ -134,19 +134,19 @@ pub(super) fn after_apply(state: &mut State, stamp: Stamp<'_>, before: &PolicyRe
                 None
             });
         } else if was_proposed && !changes.is_empty() || alters_draft && migration.approval_required {
-            state.change(*id, stamp, plan_again);
+            state.change(*id, stamp, |migration| plan_again(migration, stamp.format));
         }
     }
 }
 
 /// Gives a waiting plan a new hash, so that an approver who has seen the old one cannot approve the new version with it.
-fn plan_again(migration: &mut Migration) -> Option<HistoryEvent> {
+fn plan_again(migration: &mut Migration, format: Format) -> Option<HistoryEvent> {
     let paused = paused_by_person(migration);
     let step = if paused.is_some() { migration.from? } else { migration.phase };
     if !matches!(step, Phase::Preparation | Phase::Approval) {
         return None;
     }
-    next_run(migration);
+    next_run_afresh(migration, format);
     if let Some(problem) = paused {
         pause(migration, problem);
     }
