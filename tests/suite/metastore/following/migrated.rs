@@ -9,7 +9,9 @@ use crate::site::Metastore;
 const FORMATS: [&str; 2] = ["orc", "avro"];
 const COLUMNS: &str = "id INT, word STRING, flag CHAR(4), ratio FLOAT, fee DECIMAL(9,2), day DATE, \
                        parts ARRAY<STRUCT<n:INT>>, votes MAP<STRING,INT>";
-const VALUES: &str = "id, if(id = 3, NULL, concat('é', id)), 'ab', id / 10, id / 4, date_add(date '1969-12-20', int(id)), \
+/// The least `flag` of each file needs no padding, so its bounds cover the others.
+const VALUES: &str = "id, if(id = 3, NULL, concat('é', id)), if(id < 2, 'aaaa', 'ab'), id / 10, id / 4, \
+                      date_add(date '1969-12-20', int(id)), \
                       array(named_struct('n', id), NULL), map('a', id, 'b', NULL), string(id % 2)";
 
 /// The tables are external, so each Iceberg table shares the folder of its backup. Only the ORC table has partitions.
@@ -19,6 +21,7 @@ fn migrate(spark: &Metastore) {
         ("orc", format!("({COLUMNS}) PARTITIONED BY (dt STRING) STORED AS ORC"), VALUES),
         ("avro", format!("({COLUMNS}, dt STRING) STORED AS AVRO"), VALUES),
         ("clocks", "(at TIMESTAMP) STORED AS ORC".to_owned(), "timestamp_seconds(id)"),
+        ("padded", "(flag CHAR(4)) STORED AS ORC".to_owned(), "'ab'"),
     ] {
         let location = format!("file:{{folder}}/warehouse/inplace.db/{table}");
         spark.run(&format!("CREATE EXTERNAL TABLE inplace.{table} {definition} LOCATION '{location}'"));
@@ -28,7 +31,7 @@ fn migrate(spark: &Metastore) {
     spark.run(
         "!python spark.conf.set('spark.sql.catalog.spark_catalog', 'org.apache.iceberg.spark.SparkSessionCatalog')\n\
          spark.conf.set('spark.sql.catalog.spark_catalog.type', 'hive')\n\
-         for name in ('orc', 'avro', 'clocks'): spark.sql(f\"CALL spark_catalog.system.migrate('inplace.{name}')\")",
+         for name in ('orc', 'avro', 'clocks', 'padded'): spark.sql(f\"CALL spark_catalog.system.migrate('inplace.{name}')\")",
     );
     for (key, value) in [("", "org.apache.iceberg.spark.SparkCatalog"), (".type", "hive"), (".cache-enabled", "false")]
     {
@@ -76,6 +79,11 @@ fn orc_and_avro_tables_of_sparks_migrate_are_proved_and_then_followed_until_they
     assert!(spark.ask("SELECT string(at) FROM migrated.inplace.clocks").to_string().contains("Can not promote"));
     assert_eq!(compare(spark, "clocks", 3)["migration"]["problem"]["code"], "SCHEMA_CONFLICT");
     spark.run("DROP TABLE migrated.inplace.clocks");
+    // Nor is one whose rows Spark's filters miss.
+    assert_eq!(spark.ask("SELECT count(*) FROM migrated.inplace.padded WHERE flag = 'ab'"), json!([[0]]));
+    let findings = &compare(spark, "padded", 3)["comparison"]["findings"];
+    assert!(findings.to_string().contains("padding of a char column"), "{findings:#}");
+    spark.run("DROP TABLE migrated.inplace.padded");
 
     let world = World::empty();
     let warehouse = spark.folder().join("warehouse/inplace.db");

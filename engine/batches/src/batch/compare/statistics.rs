@@ -1,5 +1,8 @@
 //! Checks the rows of a compared table's files against the bounds and null counts in its manifests. Readers skip files by these
 //! statistics, so a query can miss a row that they do not cover.
+//!
+//! Spark's `migrate` and `add_files` cause that for ORC's `char(n)`. They copy the file's bounds, which are padded, while Iceberg's
+//! reader trims the values. The row `ab` is below the bound `ab␣␣`, so `WHERE c = 'ab'` skips its file.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -7,7 +10,7 @@ use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, StructArray};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType as ArrowType, Decimal128Type, Float64Type, Int64Type};
 use arrow::error::ArrowError;
-use iceberg::spec::{DataFile, Datum, PrimitiveLiteral, PrimitiveType, SchemaRef};
+use iceberg::spec::{DataFile, DataFileFormat, Datum, PrimitiveLiteral, PrimitiveType, SchemaRef};
 use skein_engine_catalogs::iceberg::table::{current_data_files, metadata_for_reading};
 use skein_engine_catalogs::iceberg::value::signed_integer;
 use skein_engine_rows::dictionaries;
@@ -25,7 +28,7 @@ pub(super) struct ManifestStatistics {
     schema: SchemaRef,
     /// Each with the columns that are read from its partition, whose stored values the statistics describe.
     entries: BTreeMap<u32, (DataFile, Vec<String>)>,
-    /// For each column with wrong statistics, the name of one such file.
+    /// For each column with wrong statistics, the finding about one such file.
     wrong: BTreeMap<String, String>,
 }
 
@@ -79,7 +82,7 @@ impl ManifestStatistics {
                 || exceeds(kind, &column, stored(entry.lower_bounds(), *id), stored(entry.upper_bounds(), *id))
                     .map_err(broken)?
             {
-                self.wrong.entry(name.to_owned()).or_insert_with(|| file_name(entry.file_path()).to_owned());
+                self.wrong.entry(name.to_owned()).or_insert_with(|| finding(entry, *id, kind));
             }
         }
         Ok(())
@@ -87,13 +90,25 @@ impl ManifestStatistics {
 
     /// A failed check for each column with wrong statistics.
     pub(super) fn finish(self) -> impl Iterator<Item = RuleCheck> {
-        self.wrong.into_iter().map(|(column, file)| RuleCheck {
+        self.wrong.into_iter().map(|(column, found)| RuleCheck {
             rule: "statistics in manifests".to_owned(),
             checked: format!("whether the bounds and null counts of the table's column {column} cover its rows"),
             holds: false,
-            found: format!("wrong for {file}, so a query with a filter can miss rows"),
+            found,
         })
     }
+}
+
+fn finding(entry: &DataFile, id: i32, kind: &PrimitiveType) -> String {
+    let mut found = format!("wrong for {}, so a query with a filter can miss rows", file_name(entry.file_path()));
+    let is_padded = stored(entry.lower_bounds(), id).is_some_and(|bound| bound.ends_with(b" "));
+    if *kind == PrimitiveType::String && is_padded && entry.file_format() == DataFileFormat::Orc {
+        found.push_str(
+            ". Iceberg's ORC reader drops the padding of a char column, and the bounds have it; rewrite the file with \
+             Spark's rewrite_data_files",
+        );
+    }
+    found
 }
 
 /// The manifest reader leaves bounds as their stored bytes.
@@ -160,6 +175,8 @@ mod tests {
     use std::sync::Arc;
 
     use arrow::array::{Decimal128Array, Float64Array, Int64Array, StringArray};
+    use iceberg::spec::{DataContentType, DataFileBuilder, NestedField, Schema, Struct};
+    use skein_engine_testing::table;
 
     use super::*;
 
@@ -177,6 +194,33 @@ mod tests {
         let decimal = PrimitiveType::Decimal { precision: 9, scale: 2 };
         assert!(!is_hidden(&decimal, Decimal128Array::from(vec![-1, 256]), &[0xff], &[1, 0]));
         assert!(is_hidden(&decimal, Decimal128Array::from(vec![-1, 257]), &[0xff], &[1, 0]));
+    }
+
+    /// The checks that fail for a file with these bounds, whose only value is `ab`.
+    fn failed_checks(format: DataFileFormat, lower: &str, upper: &str) -> Vec<RuleCheck> {
+        let bounds = |bound: &str| HashMap::from([(1, Datum::binary(bound.bytes()))]);
+        let mut entry = DataFileBuilder::default();
+        entry.content(DataContentType::Data).file_path("t/0".to_owned()).file_format(format).record_count(1);
+        entry.partition(Struct::empty()).file_size_in_bytes(1).partition_spec_id(0);
+        entry.lower_bounds(bounds(lower)).upper_bounds(bounds(upper));
+        let field = NestedField::optional(1, "flag", PrimitiveType::String.into());
+        let mut statistics = ManifestStatistics {
+            schema: Arc::new(Schema::builder().with_fields([Arc::new(field)]).build().unwrap()),
+            entries: BTreeMap::from([(0, (entry.build().unwrap(), Vec::new()))]),
+            wrong: BTreeMap::new(),
+        };
+        let values: ArrayRef = Arc::new(StringArray::from(vec!["ab"]));
+        statistics.add(0, &table(vec![("flag", values)])).unwrap();
+        statistics.finish().collect()
+    }
+
+    #[test]
+    fn the_padded_lower_bound_of_an_orc_char_hides_its_own_value_and_is_named() {
+        let names_padding = |checks: Vec<RuleCheck>| checks[0].found.contains("padding of a char column");
+        assert!(names_padding(failed_checks(DataFileFormat::Orc, "ab  ", "ab  ")));
+        assert!(!names_padding(failed_checks(DataFileFormat::Parquet, "ab  ", "ab  ")));
+        assert!(!names_padding(failed_checks(DataFileFormat::Orc, "ac", "ad")));
+        assert_eq!(failed_checks(DataFileFormat::Orc, "aaaa", "ab  "), []);
     }
 
     #[test]
