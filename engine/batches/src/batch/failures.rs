@@ -1,5 +1,7 @@
 //! The failures that several stages of a batch share.
 
+use std::fmt::Display;
+
 use arrow::buffer::BooleanBuffer;
 use skein_engine_rows::checksum::ChecksumError;
 use skein_engine_rows::transform::TransformError;
@@ -44,6 +46,11 @@ pub(crate) fn open_staged(files: &Files, plan: &Plan, place: &str) -> Result<Ope
         std::io::ErrorKind::NotFound => changed(plan, place, &error.to_string()),
         _ => of_io("reading a staged file", place, &error),
     })
+}
+
+/// The failure of decoding a staged file. It is the store's if a download has failed, which a decoder's error does not show.
+pub(crate) fn undecodable(plan: &Plan, place: &str, file: &Opened, why: impl Display) -> Failure {
+    file.explain(changed(plan, place, &why.to_string()))
 }
 
 /// A staged file is not what was written. Another attempt writes new files.

@@ -201,7 +201,7 @@ pub(crate) fn read_groups(
 ) -> Result<(), Failure> {
     let place = &staged.location;
     let file = work.files.open(place).or_failure("reading a scratch file", place)?;
-    let lost = |why: &str| file.explain(crate::batch::failures::changed(work.plan(), place, why));
+    let lost = |why: &str| crate::batch::failures::undecodable(work.plan(), place, &file, why);
     let builder = ParquetRecordBatchReaderBuilder::try_new(file.clone()).map_err(|error| lost(&error.to_string()))?;
     let mut groups = Vec::new();
     let mut rows = 0_u64;

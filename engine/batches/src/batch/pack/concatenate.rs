@@ -11,7 +11,7 @@ use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::plan::pack::{Pack, equal_bins};
 use skein_model::problem::Code;
 
-use crate::batch::failures::{changed, open_staged};
+use crate::batch::failures::{open_staged, undecodable};
 use crate::batch::work::{Counters, Work};
 use crate::batch::write::FileNumbers;
 
@@ -80,8 +80,8 @@ fn join(
     for piece in pieces {
         work.cancel.check()?;
         let opened = open_staged(&reading, work.plan(), &piece.location)?;
-        let unreadable = |why: String| opened.explain(changed(work.plan(), &piece.location, &why));
-        let footer = footer_to_copy(&opened).map_err(|error| unreadable(error.to_string()))?;
+        let footer =
+            footer_to_copy(&opened).map_err(|error| undecodable(work.plan(), &piece.location, &opened, error))?;
         joined.append(&opened.for_range(0..piece.bytes), &footer).map_err(unwritten)?;
     }
     let sink = joined.finish().map_err(unwritten)?;

@@ -8,6 +8,7 @@ use parquet::arrow::arrow_reader::ParquetRecordBatchReader;
 use skein_engine_formats::schema::stray_bytes::decoded_column;
 use skein_engine_rows::checksum::SparkHasher;
 use skein_engine_rows::types::source_schema;
+use skein_engine_storage::files::Opened;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::{ColumnReading, SparkSum};
 use skein_model::loss::LossKind;
@@ -33,7 +34,7 @@ pub(crate) struct ExportReader<'a> {
     after_gaps: Vec<u64>,
     record: ExportRecord,
     unread: std::vec::IntoIter<String>,
-    open: Option<(String, ParquetRecordBatchReader)>,
+    open: Option<(String, Opened, ParquetRecordBatchReader)>,
     rows: u64,
     /// In the order of the record's sums.
     sums: Vec<(SparkHasher, SparkSum)>,
@@ -60,11 +61,11 @@ impl<'a> ExportReader<'a> {
 
     pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, Failure> {
         loop {
-            if let Some((location, reader)) = &mut self.open
+            if let Some((location, opened, reader)) = &mut self.open
                 && let Some(stored) = reader.next()
             {
                 let rows = stored.and_then(|stored| as_source(&self.hashed_schema, &stored));
-                let rows = rows.map_err(|error| unreadable(location, &error))?;
+                let rows = rows.map_err(|error| opened.explain(unreadable(location, &error)))?;
                 self.rows += rows.num_rows() as u64;
                 for (hasher, sum) in &mut self.sums {
                     hasher.add(&rows, sum).or_refused(self.work)?;
@@ -80,8 +81,9 @@ impl<'a> ExportReader<'a> {
             let Some(location) = self.unread.next() else {
                 return self.difference().map_or(Ok(None), |why| Err(self.failure(why)));
             };
-            let reader = open(self.work, &location)?.build().map_err(|error| unreadable(&location, &error))?;
-            self.open = Some((location, reader));
+            let (opened, builder) = open(self.work, &location)?;
+            let reader = builder.build().map_err(|error| unreadable(&location, &error))?;
+            self.open = Some((location, opened, reader));
         }
     }
 

@@ -25,12 +25,13 @@ fn folder<'a>(work: &Work<'a>) -> Result<StagingFolder<'a>, Failure> {
     Ok(StagingFolder::new(work.files, root, work.plan().migration))
 }
 
-fn open(work: &Work<'_>, location: &str) -> Result<ParquetRecordBatchReaderBuilder<Opened>, Failure> {
+/// Also returns the file, which alone can [explain](Opened::explain) an error of the reader.
+fn open(work: &Work<'_>, location: &str) -> Result<(Opened, ParquetRecordBatchReaderBuilder<Opened>), Failure> {
     let opened = work.files.open(location).map_err(|error| unreadable(location, &error))?;
     let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
     let builder = ParquetRecordBatchReaderBuilder::try_new_with_options(opened.clone(), options)
         .map_err(|error| unreadable(location, &error))?;
     opened.will_decode(builder.metadata().row_groups(), &ProjectionMask::all());
     let batch_rows = skein_engine_rows::batch_size::rows_at_once(builder.metadata(), work.batch_rows);
-    Ok(builder.with_batch_size(batch_rows))
+    Ok((opened, builder.with_batch_size(batch_rows)))
 }

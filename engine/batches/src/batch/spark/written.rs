@@ -22,7 +22,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::round::Partition;
 
 use super::{folder, open, unreadable};
-use crate::batch::failures::changed;
+use crate::batch::failures::undecodable;
 use crate::batch::sorter::Sorter;
 use crate::batch::work::{Counters, Work, is_uniform};
 
@@ -103,7 +103,7 @@ impl<'a> SparkFiles<'a> {
     /// The partition of all rows of a file, which must have the target's field ids and order.
     fn proven_partition(&self, location: &str) -> Result<Vec<Value>, Failure> {
         let target = &self.work.plan().target;
-        let builder = open(self.work, location)?;
+        let (opened, builder) = open(self.work, location)?;
         if field_ids(builder.schema()) != field_ids(&writer_schema(target)) {
             return Err(self.wrong(location, "its columns have other field ids than the target's"));
         }
@@ -112,7 +112,7 @@ impl<'a> SparkFiles<'a> {
             return Ok(Vec::new());
         }
         let mask = ProjectionMask::roots(builder.parquet_schema(), columns.iter().copied());
-        let broken = |error: ArrowError| changed(self.work.plan(), location, &error.to_string());
+        let broken = |error: ArrowError| undecodable(self.work.plan(), location, &opened, error);
         let sorter = Sorter::of(target);
         let mut partition = None;
         let mut last: Option<OwnedRow> = None;
@@ -160,4 +160,70 @@ fn at_positions(target: &PlanTarget, columns: &[usize], rows: &RecordBatch) -> R
     let array = |at: usize| columns.binary_search(&at).map_or(&nulls, |read| rows.column(read)).clone();
     let all = target.columns.iter().enumerate().map(|(at, column)| (&column.name, array(at), true));
     RecordBatch::try_from_iter_with_nullable(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead, Write};
+    use std::net::TcpListener;
+
+    use arrow::array::Int64Array;
+    use parquet::arrow::ArrowWriter;
+    use skein_engine_storage::files::{Files, ObjectStores};
+    use skein_model::connection::{Connection, HiveFiles};
+    use skein_model::problem::ProblemKind;
+    use skein_model::secret::Secret;
+
+    use super::*;
+    use crate::batch::fixture::{FIRST, Warehouse, request, table};
+
+    /// A store that sends the end of a file, and then refuses the keys.
+    fn expiring_after_footer(content: Vec<u8>) -> Files {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let endpoint = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for mut stream in listener.incoming().map(Result::unwrap) {
+                let lines = BufReader::new(&stream).lines().map(Result::unwrap);
+                let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+                let (status, body) = match head.iter().find_map(|line| line.strip_prefix("range: bytes=-")) {
+                    Some(tail) => {
+                        let length = content.len();
+                        let start = length - tail.parse::<usize>().unwrap();
+                        let range = format!("content-range: bytes {start}-{}/{length}", length - 1);
+                        (format!("206 x\r\netag: \"1\"\r\n{range}"), &content[start..])
+                    }
+                    None => ("400 x".to_owned(), b"<Error><Code>ExpiredToken</Code></Error>".as_slice()),
+                };
+                let head = format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", body.len());
+                stream.write_all(&[head.as_bytes(), body].concat()).unwrap();
+            }
+        });
+        let options = [
+            ("aws_endpoint", endpoint.as_str()),
+            ("aws_allow_http", "true"),
+            ("aws_region", "us-east-1"),
+            ("aws_access_key_id", "tester"),
+            ("aws_secret_access_key", "secret"),
+        ];
+        let storage = options.map(|(name, value)| (name.to_owned(), Secret::new(value))).into();
+        let connection = Connection::HiveFiles(HiveFiles { storage, ..HiveFiles::at("s3://lake") });
+        Files::with_objects(Arc::default(), Arc::new(ObjectStores::new(Arc::default(), [&connection])))
+    }
+
+    #[test]
+    fn a_refusal_of_the_store_keeps_its_kind_while_a_file_is_decoded() {
+        let mut warehouse = Warehouse::new();
+        let ids: ArrayRef = Arc::new(Int64Array::from_iter_values(0..100_000));
+        warehouse.add("part-0", &table(vec![("id", ids.slice(0, 1))]));
+        let plan = Arc::new(warehouse.plan("#target, sortBy: [{ column: id }]"));
+        let schema = writer_schema(&plan.target);
+        let mut writer = ArrowWriter::try_new(Vec::new(), Arc::clone(&schema), None).unwrap();
+        writer.write(&RecordBatch::try_new(schema, vec![ids]).unwrap()).unwrap();
+        warehouse.files = expiring_after_footer(writer.into_inner().unwrap());
+
+        let failure = warehouse.with(&request(&plan, FIRST, &Arc::default()), |work| {
+            SparkFiles::new(work).unwrap().proven_partition("s3://lake/0.parquet").unwrap_err()
+        });
+        assert_eq!(failure.problem.kind(), Some(ProblemKind::CredentialsRefused), "{failure}");
+    }
 }

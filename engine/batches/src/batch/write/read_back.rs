@@ -26,7 +26,7 @@ use super::layout::Layout;
 use super::rows::{RowPass, add};
 use super::witness::WitnessRows;
 use crate::batch::dedup::spill::DistinctHashes;
-use crate::batch::failures::{OrRefused, changed, open_staged};
+use crate::batch::failures::{OrRefused, changed, open_staged, undecodable};
 use crate::batch::runs::run_file::RunFile;
 use crate::batch::work::{Counters, Work};
 
@@ -281,7 +281,7 @@ impl<'a> Reading<'a> {
     ) -> Result<Self, Failure> {
         let plan = work.plan();
         let opened = open_staged(work.files, plan, place)?;
-        let unreadable = |why: String| opened.explain(changed(plan, place, &why));
+        let unreadable = |why: String| undecodable(plan, place, &opened, why);
         let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
         let plain = ArrowReaderMetadata::load(&opened, options).map_err(|error| unreadable(error.to_string()))?;
         let (metadata, fields) = (plain.metadata(), plain.schema().fields());
@@ -335,7 +335,7 @@ impl<'a> Reading<'a> {
 
     fn compare_bytes(&mut self) -> Result<(), Failure> {
         let Some((written, stat)) = self.written.take().zip(self.opened.stat()) else { return Ok(()) };
-        let differs = |why: &str| self.opened.explain(changed(self.work.plan(), self.place, why));
+        let differs = |why: &str| undecodable(self.work.plan(), self.place, &self.opened, why);
         if self.opened.hash().map_err(|error| differs(&error.to_string()))? != (written.bytes, written.content) {
             return Err(differs("the store has other bytes than were written"));
         }
@@ -353,6 +353,6 @@ impl Iterator for Reading<'_> {
             return Some(Err(stopped));
         }
         let Some(batch) = self.reader.next_batch().transpose() else { return self.compare_bytes().err().map(Err) };
-        Some(batch.map_err(|error| self.opened.explain(changed(self.work.plan(), self.place, &error.to_string()))))
+        Some(batch.map_err(|error| undecodable(self.work.plan(), self.place, &self.opened, error)))
     }
 }
