@@ -143,6 +143,23 @@ def renewed_keys(store: Store, folder: Path) -> None:
     require(read < 1.1 * len(content), f"the second command read {read} bytes")
 
 
+def keys_expired_in_first_batch(store: Store, folder: Path) -> None:
+    """The batch can neither finish nor delete its own files."""
+    days = 4
+    add_days(store, "t", days)
+    data = f"new/{folder.name}/db/t/data"
+    store.fault = lambda _: refusal(400, "ExpiredToken") if store.keys(data) else None
+    code, said = copy(store, folder, KEYS)
+    require(code == 3, said)
+    abandoned = store.keys(data)
+    require(abandoned, "the first command wrote no file")
+
+    store.fault = None
+    code, said = copy(store, folder, KEYS)
+    require(code == 0, said)
+    require(len(store.keys(data)) == days, f"{abandoned} are still among {store.keys(data)}")
+
+
 def keys_still_expired(store: Store, folder: Path) -> None:
     """The second sync must first clean up after the stopped one, which the store refuses too."""
     add_days(store, "t", 1)
@@ -165,6 +182,47 @@ def keys_still_expired(store: Store, folder: Path) -> None:
     require(code == 0, said)
 
 
+def refused_uploads(store: Store, folder: Path) -> None:
+    """Each upload is repeated within its request, so no file is written under a second name."""
+    add_days(store, "t", 1)
+    refusals = [refusal(409, "ConditionalRequestConflict"), refusal(503, "SlowDown")]
+    store.fault = lambda request: refusals.pop() if refusals and request.kind == "PUT" and is_new_data(request) else None
+    code, said = copy(store, folder, KEYS)
+    require(code == 0, said)
+    uploads = store.log.of("PUT", below=f"new/{folder.name}/db/t/data")
+    require([upload.status for upload in uploads] == [503, 409, 200], f"the uploads were {list(uploads)}")
+    require(len({upload.key for upload in uploads}) == 1, f"the uploads were {list(uploads)}")
+
+
+def requester_pays(store: Store, folder: Path) -> None:
+    add_days(store, "t", 1)
+    option = "aws_request_payer=true"
+
+    def deny_unless_paid(request: Request) -> Response | None:
+        is_paid = request.headers.get("x-amz-request-payer") == "requester"
+        return refusal(403, "AccessDenied") if request.key.startswith("old") and not is_paid else None
+
+    store.fault = deny_unless_paid
+    code, said = copy(store, folder, KEYS)
+    require(code != 0, said)
+    require(option in said, said)
+    code, said = copy(store, folder, KEYS, "--storage", option)
+    require(code == 0, said)
+
+
+def archived_text(store: Store, folder: Path) -> None:
+    """The window that the refusal advises avoids the archived file."""
+    for day in range(3):
+        store.put(f"{SOURCES}/t/dt={day}/0.csv", b"id,name\n1,a\n2,b\n", DAY_SECONDS)
+    store.fault = lambda request: refusal(403, "InvalidObjectState") if is_source_read(request) and "dt=0/" in request.key else None
+    code, said = copy(store, folder, KEYS, "--dry-run")
+    require(code != 0, said)
+    require("dt=0/0.csv" in said, said)
+    require("--partitions" in said, said)
+    code, said = copy(store, folder, KEYS, "--partitions", "dt >= '1'")
+    require(code == 0, said)
+
+
 def login(store: Store, folder: Path) -> None:
     add_days(store, "t", 1)
     store.fault = lambda request: Response(401) if request.key.startswith("v1/") else None
@@ -175,6 +233,7 @@ def login(store: Store, folder: Path) -> None:
 
 
 if __name__ == "__main__":
-    stories = {story.__name__: story for story in (rate_limit, key_program, expired_keys, renewed_keys, keys_still_expired, login)}
+    stories = {story.__name__: story for story in (rate_limit, refused_uploads, requester_pays, archived_text, key_program, login)}
+    stories |= {story.__name__: story for story in (expired_keys, renewed_keys, keys_expired_in_first_batch, keys_still_expired)}
     with tempfile.TemporaryDirectory(prefix="skein-trouble-") as temporary, Store() as stand_in:
         stories[sys.argv[2]](stand_in, Path(temporary))

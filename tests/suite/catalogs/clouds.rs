@@ -60,6 +60,26 @@ fn a_copy_continues_from_its_batches_with_renewed_keys() {
 }
 
 #[test]
+fn a_copy_that_starts_again_removes_the_files_of_its_unfinished_batch() {
+    trouble("keys_expired_in_first_batch");
+}
+
+#[test]
+fn an_upload_is_repeated_after_throttling_and_after_a_conflict() {
+    trouble("refused_uploads");
+}
+
+#[test]
+fn a_bucket_with_requester_pays_is_read_with_the_option_that_its_refusal_names() {
+    trouble("requester_pays");
+}
+
+#[test]
+fn an_archived_text_file_is_named_and_a_window_avoids_it() {
+    trouble("archived_text");
+}
+
+#[test]
 fn a_repeated_copy_names_keys_that_are_still_expired() {
     trouble("keys_still_expired");
 }

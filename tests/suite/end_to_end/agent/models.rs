@@ -242,6 +242,18 @@ fn a_model_that_reasons_gets_room_for_it_unless_the_configuration_sets_the_limit
 }
 
 #[test]
+fn a_block_of_thinking_gets_the_next_call_more_room() {
+    let world = people();
+    let (model, node) = StandIn::start(&world, "api: anthropic");
+    let thinking = json!({ "content": [{ "type": "thinking", "thinking": "" }], "stop_reason": "max_tokens" });
+    let text = json!({ "edits": [{ "op": "compute", "column": "town", "sql": "upper(town)" }], "cannot": "" });
+    let reply = json!({ "content": [{ "type": "text", "text": text.to_string() }], "stop_reason": "end_turn" });
+    model.script([(200, thinking.to_string()), (200, reply.to_string())]);
+    assert_eq!(wish(&node, "").1.len(), 2);
+    assert_eq!(serde_json::from_str::<Value>(&model.sent()[1]).unwrap()["max_tokens"], 25_000);
+}
+
+#[test]
 fn a_cause_is_put_to_the_model_once_and_its_proposal_waits_for_a_person() {
     let world = World::with(&[("crm.db/a/x", PEOPLE), ("crm.db/b/x", PEOPLE)]);
     let (model, node) = StandIn::start(&world, "api: anthropic, reasoningEffort: low");
