@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use serde_json::{Value, json};
 use skein_engine_storage::failure::OrFailure;
 use skein_model::connection::{Ability, CatalogAbilities, is_object};
-use skein_model::data_plane::{Class, Failure};
+use skein_model::data_plane::{Class, Failure, Service};
 use skein_model::ids::TableName;
 use skein_model::plan::PlanTarget;
 use skein_model::problem::ProblemKind;
@@ -42,6 +42,8 @@ pub(super) fn ask(
 ///
 /// A refusal may also mean that the catalog stages no tables, or that Skein may only register them. So it counts against the
 /// table only if a scratch table fares better.
+///
+/// The response also has the table's encryption settings. Those of a scratch table may differ, so they never stand in for them.
 pub(super) fn ask_about(catalog: &RestCatalog, table: &PlanTarget) -> Result<CatalogAbilities, Failure> {
     let client = &catalog.client;
     let database = &table.name.database;
@@ -59,8 +61,12 @@ pub(super) fn ask_about(catalog: &RestCatalog, table: &PlanTarget) -> Result<Cat
         name = table.name.table.as_str();
         body["location"] = json!(catalog.files.published(&table.location));
     }
+    // Vended keys come with their settings, and a placed table is loaded before its first file is written.
+    let needs_config = has_location && table.location.starts_with("s3");
     catalog.note_accepted(&table.name, false);
-    let refusal = match stage_conclusively(client, database, name, body) {
+    let mut scratch_name = SCRATCH;
+    let mut conflict = None;
+    let refusal = match stage(client, database, name, body) {
         Ok(Answer::Ok(body)) => {
             found.create = Ability::Present;
             if table.format_version == 3 {
@@ -73,17 +79,37 @@ pub(super) fn ask_about(catalog: &RestCatalog, table: &PlanTarget) -> Result<Cat
         // Planning creates no namespace, so the table is staged again before its first batch.
         Ok(Answer::NotFound(_)) => return Ok(found),
         // A tombstone has the name, or the catalog cannot stage this table.
-        Ok(Answer::Conflict(_)) => None,
+        Ok(Answer::Conflict(why)) => {
+            if needs_config && !note_existing(catalog, table)? {
+                conflict = Some(client.passing(&format!("it reports a conflict although the name is free: {why}")));
+            }
+            None
+        }
+        // An internal error does not show that the catalog stages no tables.
+        Err(failure) if is_unclear(&failure) => {
+            if needs_config && !note_existing(catalog, table)? {
+                return Err(failure.outage_of(Service::Target));
+            }
+            None
+        }
         Err(failure) if failure.class != Class::Permanent => return Err(failure),
-        Err(failure) if has_location && may_be_about_leftovers(catalog, table, &failure)? => None,
+        Err(failure) if has_location && may_be_about_leftovers(catalog, table, &failure)? => {
+            // Without a location, the table can be staged under its own name.
+            if needs_config && !note_existing(catalog, table)? {
+                scratch_name = name;
+            }
+            None
+        }
         Err(failure) => Some(failure.problem.why),
     };
-    let scratch = stage_conclusively(client, database, SCRATCH, creation(SCRATCH, 2));
-    match &scratch {
-        Err(failure) if failure.class != Class::Permanent => return Err(failure.clone()),
-        // Without a config of its own, the table gets that of a new table in its namespace.
-        Ok(Answer::Ok(body)) if catalog.files.noted_encryption(&table.location).is_none() => {
+    let scratch = stage(client, database, scratch_name, creation(SCRATCH, 2));
+    match (&scratch, conflict) {
+        (Ok(Answer::Ok(_)), Some(failure)) => return Err(failure),
+        (Ok(Answer::Ok(body)), None) if scratch_name != SCRATCH => {
             catalog.note_config([table.location.as_str()], client.parsed::<Loaded>(body)?.config.as_ref())?;
+        }
+        (Err(failure), _) if failure.class != Class::Permanent && (needs_config || !is_unclear(failure)) => {
+            return Err(failure.clone());
         }
         _ => {}
     }
@@ -97,25 +123,16 @@ pub(super) fn ask_about(catalog: &RestCatalog, table: &PlanTarget) -> Result<Cat
     Ok(found)
 }
 
-/// Stages a creation, and tells a passing failure from a catalog that always answers it with an internal error. The error counts
-/// as a conflict only if the catalog serves another request and then fails again.
-fn stage_conclusively(client: &Client, database: &str, name: &str, creation: Value) -> Result<Answer, Failure> {
-    let is_unclear = |failure: &Failure| {
-        failure.class != Class::Permanent && failure.unavailable.is_none() && failure.problem.kind().is_none()
-    };
-    match stage(client, database, name, creation.clone()) {
-        Err(failure) if is_unclear(&failure) => {}
-        answer => return answer,
-    }
-    if let Err(failure) = client.get_as(&["namespaces", database], Effect::Probe)
-        && failure.class != Class::Permanent
-    {
-        return Err(failure);
-    }
-    match stage(client, database, name, creation) {
-        Err(failure) if is_unclear(&failure) => Ok(Answer::Conflict(failure.problem.why)),
-        answer => answer,
-    }
+/// Whether a request got an internal error, or no response.
+fn is_unclear(failure: &Failure) -> bool {
+    failure.class != Class::Permanent && failure.unavailable.is_none() && failure.problem.kind().is_none()
+}
+
+/// Takes the encryption settings from the table that has the planned name. Returns whether there is one.
+fn note_existing(catalog: &RestCatalog, table: &PlanTarget) -> Result<bool, Failure> {
+    let Answer::Ok(body) = catalog.client.get(&table_path(&table.name))? else { return Ok(false) };
+    catalog.note_config([table.location.as_str()], catalog.client.parsed::<Loaded>(&body)?.config.as_ref())?;
+    Ok(true)
 }
 
 /// Lakekeeper stages a table only in an empty folder, but registers one among the files that an earlier run has left.
@@ -325,36 +342,55 @@ mod tests {
     }
 
     const BROKEN: Reply = Reply::Answer(500, "");
-    const NAMESPACE: Reply = Reply::Answer(200, "{}");
+    const NO_TABLE: Reply = Reply::Answer(404, "");
     const CONFLICT: Reply = Reply::Answer(409, "");
     const ENCRYPTED: Reply = Reply::Answer(200, r#"{"metadata": {}, "config": {"s3.sse.type": "s3"}}"#);
 
+    fn assert_accepted_with_own_encryption(catalog: &RestCatalog) {
+        catalog.accept(&planned(), true).unwrap();
+        let encryption = catalog.files.credentials("s3://w/db/t/data/1.parquet").unwrap();
+        assert!(format!("{encryption:?}").contains("AES256"), "{encryption:?}");
+    }
+
     #[test]
-    fn a_table_is_not_accepted_without_its_encryption_after_a_passing_failure() {
-        for (replies, failures) in [
-            (vec![CONFIG, BROKEN, NAMESPACE, ENCRYPTED], 0),
-            (vec![CONFIG, CONFLICT, ENCRYPTED], 0),
-            (vec![CONFIG, BROKEN, BROKEN, ENCRYPTED], 1),
-            (vec![CONFIG, Reply::Answer(401, ""), ENCRYPTED], 1),
-            (vec![CONFIG, CONFLICT, Reply::Answer(503, ""), ENCRYPTED], 1),
+    fn a_table_is_not_accepted_before_the_catalog_has_told_its_own_encryption() {
+        for (replies, is_outage) in [
+            (vec![CONFIG, BROKEN, NO_TABLE, ENCRYPTED], true),
+            (vec![CONFIG, Reply::Answer(401, ""), ENCRYPTED], false),
+            (vec![CONFIG, CONFLICT, Reply::Answer(503, ""), ENCRYPTED], true),
+            (vec![CONFIG, CONFLICT, NO_TABLE, VERSION_2, ENCRYPTED], false),
+            (vec![CONFIG, CONFLICT, NO_TABLE, BROKEN, ENCRYPTED], false),
         ] {
             let (catalog, _requests) = stand_in(replies);
-            for _ in 0..failures {
-                assert_eq!(catalog.accept(&planned(), true).unwrap_err().class, Class::Transient);
-            }
-            catalog.accept(&planned(), true).unwrap();
-            let encryption = catalog.files.credentials("s3://w/db/t/data/1.parquet").unwrap();
-            assert!(format!("{encryption:?}").contains("AES256"), "{encryption:?}");
+            let failure = catalog.accept(&planned(), true).unwrap_err();
+            assert_eq!(failure.class, Class::Transient, "{failure}");
+            assert_eq!(failure.unavailable.is_some(), is_outage, "{failure}");
+            assert_accepted_with_own_encryption(&catalog);
+        }
+    }
+
+    #[test]
+    fn a_table_whose_name_is_taken_is_loaded_for_its_encryption() {
+        for staged in [CONFLICT, BROKEN] {
+            let (catalog, requests) = stand_in(vec![CONFIG, staged, ENCRYPTED, VERSION_2]);
+            assert_accepted_with_own_encryption(&catalog);
+            let load = requests.iter().nth(2).unwrap();
+            assert!(load.starts_with("GET /v1/a/b/namespaces/db/tables/t?"), "{load}");
         }
     }
 
     #[test]
     fn a_catalog_that_can_never_stage_a_table_accepts_it() {
-        for replies in
-            [vec![CONFIG, BROKEN, NAMESPACE, BROKEN, BROKEN, NAMESPACE, BROKEN], vec![CONFIG, CONFLICT, CONFLICT]]
-        {
+        let unsupported = || Reply::Answer(501, "");
+        for (location, replies) in [
+            ("s3://w/db/t", vec![CONFIG, CONFLICT, NO_TABLE, CONFLICT]),
+            ("s3://w/db/t", vec![CONFIG, FORBIDDEN, FORBIDDEN]),
+            ("/w/db/t", vec![CONFIG, unsupported(), unsupported()]),
+            // Only S3 has encryption settings that could be missed.
+            ("/w/db/t", vec![CONFIG, BROKEN, BROKEN]),
+        ] {
             let (catalog, _requests) = stand_in(replies);
-            catalog.accept(&planned(), true).unwrap();
+            catalog.accept(&PlanTarget { location: location.to_owned(), ..planned() }, true).unwrap();
         }
     }
 
