@@ -236,7 +236,7 @@ impl HiveSource {
         located: &Located,
         places: &Places,
         reading: &ReadOptions,
-    ) -> Vec<DescribedColumn> {
+    ) -> Result<Vec<DescribedColumn>, Problem> {
         match &self.origin {
             Origin::Files { config, .. } if reading.is_strict && declared_format::described(table).is_none() => {
                 described_partitions::completed_keys(table, located, places, &config.folder_columns)
@@ -318,7 +318,7 @@ impl HiveSource {
         let mut known = lock(&self.beside);
         if known.is_none() {
             let tables = layout
-                .table_paths(&self.folder_reader(config, &self.places), root, &config.table_paths)
+                .paths(&self.folder_reader(config, &self.places), root, &config.table_paths, None)
                 .map_err(failed)?;
             let description = config.description.as_deref().map(Path::new);
             *known = Some(BesideTables::find(&self.places, root, tables, description).map_err(failed)?);
@@ -384,7 +384,8 @@ impl HiveSource {
         match folder.or_unreadable(warehouse)? {
             Some(folder) => {
                 let mut located = roots.resolve(&folder)?;
-                located.exists = located.exists || roots.places().single_file(&located.path).is_some();
+                located.exists =
+                    located.exists || roots.places().single_file(&located.path).or_unreadable(&folder)?.is_some();
                 Ok(located)
             }
             None if described.is_some() => {
@@ -407,8 +408,8 @@ pub(super) fn description_file(
 ) -> Result<Option<Arc<Description>>, Failure> {
     let Some(path) = &config.description else { return Ok(None) };
     let path = Path::new(path);
-    let failed = |error: &std::io::Error| location::failure(unreadable(path, error));
-    let identity = places.identity(path).map_err(|error| failed(&error))?;
+    let failed = |error| location::failure(unreadable(path, &error));
+    let identity = places.identity(path).map_err(failed)?;
     // Held while the file is read, so that others wait for the result instead of reading it, too.
     let mut cached = lock(cached);
     if let Some((known, description)) = cached.as_ref()
@@ -420,7 +421,7 @@ pub(super) fn description_file(
         let why = format!("it has {} bytes; the limit is {}", identity.bytes, description::MAX_DESCRIPTION_BYTES);
         return Err(Failure::permanent(description::invalid("The table description", &why)));
     }
-    let bytes = places.read(path).map_err(|error| failed(&error))?;
+    let bytes = places.read(path).map_err(failed)?;
     let description = Arc::new(description::parse(&bytes).map_err(Failure::permanent)?);
     *cached = Some((identity, Arc::clone(&description)));
     Ok(Some(description))

@@ -72,7 +72,7 @@ impl HiveSource {
         let partitions = match described {
             None => Partitions::FromFolders,
             Some(table) => {
-                let keys = self.partition_keys(table, &located, roots.places(), &request.reading);
+                let keys = self.partition_keys(table, &located, roots.places(), &request.reading).map_err(failed)?;
                 let keys = columns::typed(&keys, columns::TypeSet::Hive, &request.reading.dropped, &mut findings);
                 described_partitions::of(described, &located.path, keys, &mut findings)
             }

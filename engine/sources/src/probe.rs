@@ -19,7 +19,7 @@ impl HiveSource {
             self.told(dataset, false, &skein_model::round::PartitionScope::All).map_err(|failure| failure.problem)?;
         let described = description.as_ref().and_then(|description| description.tables.get(dataset));
         let table = self.locate(dataset, described, &self.roots())?;
-        if self.free_layout().is_some() && self.places.single_file(&table.path).is_some() {
+        if self.free_layout().is_some() && self.places.single_file(&table.path).or_unreadable(&table.path)?.is_some() {
             return Ok((table.path.clone(), Some(table.path)));
         }
         let mut folders: Vec<PathBuf> = table.exists.then(|| table.path.clone()).into_iter().collect();

@@ -243,18 +243,23 @@ impl Places {
         }
     }
 
-    /// Whether it is a folder, or a link to one. What cannot be looked at is none.
-    pub fn is_folder(&self, place: &Path) -> bool {
-        if object(place).is_some() { self.exists(place).unwrap_or(false) } else { place.is_dir() }
+    /// Whether it is a folder, or a link to one.
+    pub fn is_folder(&self, place: &Path) -> io::Result<bool> {
+        if object(place).is_some() { self.exists(place) } else { is_local_folder(place) }
     }
 
-    /// The identity of the file at `place`, unless that is a folder or cannot be read.
-    pub fn single_file(&self, place: &Path) -> Option<Identity> {
-        if self.is_folder(place) {
-            return None;
+    /// The identity of the file at `place`, if there is one and it is no folder.
+    pub fn single_file(&self, place: &Path) -> io::Result<Option<Identity>> {
+        if self.is_folder(place)? {
+            return Ok(None);
         }
         // In a store, an empty object may mark a folder.
-        self.identity(place).ok().filter(|identity| identity.bytes > 0 || place.is_file())
+        Ok(unless_absent(self.identity(place))?.filter(|identity| identity.bytes > 0 || place.is_file()))
+    }
+
+    /// Whether a folder or a file is at `place`.
+    pub fn is_present(&self, place: &Path) -> io::Result<bool> {
+        Ok(self.is_folder(place)? || self.single_file(place)?.is_some())
     }
 
     /// Whether `folder` has the folder `name`. A store is not asked again if all of `folder` was just listed.
@@ -324,14 +329,23 @@ fn is_double_slash(error: &io::Error) -> bool {
     StoreRefusal::inside(error).is_some_and(|refusal| refusal.reason == RefusalReason::DoubleSlash)
 }
 
+/// `None` if nothing is at the place that was read. No other error means that: a refused or throttled request may hide anything.
+pub fn unless_absent<T>(read: io::Result<T>) -> io::Result<Option<T>> {
+    use io::ErrorKind::{InvalidFilename, NotADirectory, NotFound};
+    match read {
+        Err(error) if matches!(error.kind(), NotFound | NotADirectory | InvalidFilename) => Ok(None),
+        read => read.map(Some),
+    }
+}
+
+/// Whether a path of this machine is a folder, or a link to one.
+pub fn is_local_folder(path: &Path) -> io::Result<bool> {
+    Ok(unless_absent(path.metadata())?.is_some_and(|found| found.is_dir()))
+}
+
 /// A link that cannot be followed counts as a folder, so that the caller fails when it reads it.
 fn may_be_local_folder(path: &Path) -> io::Result<bool> {
-    match path.metadata() {
-        Ok(found) => Ok(found.is_dir()),
-        Err(_) if path.is_symlink() => Ok(true),
-        Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(false),
-        Err(error) => Err(error),
-    }
+    Ok(path.is_symlink() && !path.exists() || is_local_folder(path)?)
 }
 
 /// Refuses a listing that was cut at `most` entries. Hidden files count as entries, so a limit on data files would not notice it.

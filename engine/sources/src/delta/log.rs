@@ -72,11 +72,8 @@ pub(super) fn damaged(place: &Path, why: impl Into<String>) -> Problem {
 /// The version that `_last_checkpoint` names. The file is optional and may be half written.
 fn last_checkpoint(roots: &Roots, folder: &Path) -> Result<Option<u64>, Problem> {
     let path = folder.join("_last_checkpoint");
-    match roots.places().read(&path) {
-        Ok(text) => Ok(serde_json::from_slice::<Value>(&text).ok().and_then(|hint| hint["version"].as_u64())),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(unreadable(&path, &error)),
-    }
+    let text = places::unless_absent(roots.places().read(&path)).or_unreadable(&path)?;
+    Ok(text.and_then(|text| serde_json::from_slice::<Value>(&text).ok()?["version"].as_u64()))
 }
 
 impl<'a> DeltaLog<'a> {

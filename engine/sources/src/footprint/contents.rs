@@ -134,11 +134,14 @@ fn list(
         if !is_absent && !locator.roots.hold(&folder) {
             return Err(forbidden(&folder));
         }
-        let exists = is_present(places, &folder).map_err(failed)?;
+        let exists = places.is_present(&folder).map_err(failed)?;
         let hidden = existing_set_aside_folder(&locator.roots, &folder).map_err(failed)?;
         let stored_at =
             if exists { Some(folder.clone()) } else { moved_to(&locator.roots, &folder).map_err(failed)? };
-        let is_file = stored_at.as_deref().is_some_and(|place| places.single_file(place).is_some());
+        let is_file = match &stored_at {
+            Some(place) => places.single_file(place).map_err(failed)?.is_some(),
+            None => false,
+        };
         let walked = outermost(stored_at.iter().chain(&hidden).cloned().collect());
         let has_log = match &stored_at {
             Some(place) if !request.is_opaque && !is_file => has_log(places, place).map_err(failed)?,
@@ -205,11 +208,6 @@ fn list(
     Ok(contents)
 }
 
-/// Whether a folder or a file is at `place`.
-fn is_present(places: &Places, place: &Path) -> io::Result<bool> {
-    Ok(places.exists(place)? || places.single_file(place).is_some())
-}
-
 /// The hidden folder in which `place` is set aside, if there is one that the connection may read.
 fn existing_set_aside_folder(roots: &Roots, place: &Path) -> io::Result<Option<PathBuf>> {
     // The roots must not forget their listing of the table.
@@ -231,7 +229,7 @@ fn moved_to(roots: &Roots, place: &Path) -> io::Result<Option<PathBuf>> {
     let Some(beside) = parent.map(|parent| parent.join(name)) else { return Ok(None) };
     let hidden = existing_set_aside_folder(roots, &beside)?.map(|hidden| hidden.join(name));
     for candidate in hidden.into_iter().chain([beside]) {
-        if !candidate.is_symlink() && is_present(roots.places(), &candidate)? {
+        if !candidate.is_symlink() && roots.places().is_present(&candidate)? {
             return Ok(Some(candidate));
         }
     }

@@ -120,12 +120,15 @@ impl<'a> TableLocator<'a> {
             let reader = self.source.folder_reader(config, self.roots.places());
             layout.folder_of(&reader, warehouse, &config.table_paths, name, &self.source.databases)
         });
+        let mut found = found.or_unreadable(warehouse)?;
         // A database whose name has a dot is listed as one table.
-        let dotted = || {
-            Some(warehouse.join(&name.table))
-                .filter(|path| name.table.contains('.') && self.roots.places().is_folder(path))
-        };
-        let found = found.or_unreadable(warehouse)?.or_else(dotted);
+        let dotted = warehouse.join(&name.table);
+        if found.is_none()
+            && name.table.contains('.')
+            && self.roots.places().is_folder(&dotted).or_unreadable(&dotted)?
+        {
+            found = Some(dotted);
+        }
         found.map(|path| location::path_of(&path.to_string_lossy(), Path::new(""))).transpose()
     }
 

@@ -150,7 +150,10 @@ impl Inspector<'_> {
             Some((_, schema)) => avro_table::columns(schema, dropped, findings),
             None => columns::typed(&table.columns.columns, types, dropped, findings),
         };
-        let keys = self.source.partition_keys(table, &located, self.roots.places(), self.reading);
+        let keys = match self.source.partition_keys(table, &located, self.roots.places(), self.reading) {
+            Ok(keys) => keys,
+            Err(problem) => return findings.add(problem),
+        };
         let partition_columns = columns::typed(&keys, TypeSet::Hive, dropped, findings);
         if findings.prevented() || !has_folder(table, &located, self.reading.is_strict, findings) {
             return;

@@ -7,16 +7,16 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use skein_engine_formats::schema::partitions;
-use skein_engine_storage::places::Places;
+use skein_engine_storage::places::{Places, unless_absent};
 use skein_model::note::ListingNote;
-use skein_model::problem::Code;
+use skein_model::problem::{Code, Problem};
 use skein_model::types::DataType;
 
 use super::{MAX_PARTITION_COLUMNS, Partitions};
 use crate::description::known::classes;
 use crate::description::{DescribedColumn, TableDescription, projection};
 use crate::findings::Findings;
-use crate::location::Located;
+use crate::location::{Located, OrUnreadable};
 
 /// What is known of the partitions of a table in `folder`: its projection's, a metastore's, or those of a description file.
 pub(crate) fn of<'a>(
@@ -65,15 +65,19 @@ pub(crate) fn of<'a>(
 }
 
 /// The partition columns in the order of the folders, where the description's own order tells nothing.
-pub(crate) fn ordered_keys(table: &TableDescription, located: &Located, places: &Places) -> Vec<DescribedColumn> {
+pub(crate) fn ordered_keys(
+    table: &TableDescription,
+    located: &Located,
+    places: &Places,
+) -> Result<Vec<DescribedColumn>, Problem> {
     let columns = &table.partition_columns.columns;
     if table.partition_columns.ordered {
-        return columns.clone();
+        return Ok(columns.clone());
     }
     let described = table.partitions.iter().flatten().next();
     let keys: Vec<String> = match described.and_then(|text| partitions::specification(text).ok()) {
         Some(levels) => levels.into_iter().map(|level| level.key).collect(),
-        None => keys_of_folders(places, &located.path, columns.len()),
+        None => keys_of_folders(places, &located.path, columns.len())?,
     };
     let in_order: Vec<DescribedColumn> = keys
         .iter()
@@ -81,7 +85,7 @@ pub(crate) fn ordered_keys(table: &TableDescription, located: &Located, places: 
         .cloned()
         .collect();
     // If they do not fit, the walk over the folders says where.
-    if in_order.len() == columns.len() && keys.len() == columns.len() { in_order } else { columns.clone() }
+    Ok(if in_order.len() == columns.len() && keys.len() == columns.len() { in_order } else { columns.clone() })
 }
 
 /// The described partition columns, and a string column for each further key of the folders. `folder_columns` are the keys of
@@ -91,12 +95,12 @@ pub(crate) fn completed_keys(
     located: &Located,
     places: &Places,
     folder_columns: &[String],
-) -> Vec<DescribedColumn> {
-    let described = ordered_keys(table, located, places);
+) -> Result<Vec<DescribedColumn>, Problem> {
+    let described = ordered_keys(table, located, places)?;
     if table.partitions.is_some() || projection::is_enabled(table) {
-        return described;
+        return Ok(described);
     }
-    let mut keys = keys_of_folders(places, &located.path, MAX_PARTITION_COLUMNS);
+    let mut keys = keys_of_folders(places, &located.path, MAX_PARTITION_COLUMNS)?;
     if keys.is_empty() {
         keys = folder_columns.to_vec();
     }
@@ -108,21 +112,36 @@ pub(crate) fn completed_keys(
     let keys = keys.iter().take_while(|key| find(&table.columns.columns, key).is_none());
     let completed: Vec<_> = keys.map(|key| find(&described, key).unwrap_or_else(|| as_string(key))).collect();
     let adds_columns = completed.len() > described.len() && described.iter().all(|column| completed.contains(column));
-    if adds_columns { completed } else { described }
+    Ok(if adds_columns { completed } else { described })
 }
 
-fn keys_of_folders(places: &Places, folder: &Path, most: usize) -> Vec<String> {
+fn keys_of_folders(places: &Places, folder: &Path, most: usize) -> Result<Vec<String>, Problem> {
     let mut keys = Vec::new();
     let mut folder = folder.to_owned();
     while keys.len() < most {
-        let Ok(entries) = places.entries(&folder) else { return keys };
+        let entries = unless_absent(places.entries(&folder)).or_unreadable(&folder)?.unwrap_or_default();
         let next = entries.into_iter().filter(|entry| entry.folder).find_map(|entry| {
             let key_value = partitions::key_value(entry.name.to_str().filter(|name| !name.starts_with('.'))?)?.ok()?;
             Some((key_value.key, entry.path))
         });
-        let Some((key, path)) = next else { return keys };
+        let Some((key, path)) = next else { break };
         keys.push(key);
         folder = path;
     }
-    keys
+    Ok(keys)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_missing_folder_has_no_keys() {
+        let root = tempfile::tempdir().unwrap();
+        let keys = |name: &str| keys_of_folders(&Places::local(), &root.path().join(name), 2);
+        assert!(keys("missing").unwrap().is_empty());
+        // Unlike a missing permission, a link to itself also stops the root user.
+        std::os::unix::fs::symlink("loop", root.path().join("loop")).unwrap();
+        assert_eq!(keys("loop").unwrap_err().code, Code::SourceUnreadable);
+    }
 }

@@ -23,9 +23,10 @@ const SNOWFLAKE_NULLS: &str = "_NULL_";
 
 impl Walk<'_> {
     /// The identity of the table's location, if that is a file.
-    pub(super) fn single_file(&self) -> Option<Identity> {
+    pub(super) fn single_file(&mut self) -> Option<Identity> {
         self.subfolders.folder_columns.as_ref()?;
-        self.roots.places().single_file(self.root)
+        let found = self.roots.places().single_file(self.root).or_unreadable(self.root);
+        found.map_err(|problem| self.findings.add(problem)).ok()?
     }
 
     pub(super) fn is_document(&self, name: &str) -> bool {

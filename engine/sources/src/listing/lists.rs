@@ -59,20 +59,19 @@ impl Walk<'_> {
 
     /// The file at `path`, or the files in the folder there.
     fn named(&mut self, path: &Path) -> Result<Vec<(PathBuf, Identity)>, Problem> {
-        let failed = |error: &std::io::Error| unreadable(path, error);
         if places::object(path).is_some() {
             return self.objects(path);
         }
         let places = self.roots.places();
         let located = self.roots.resolve(path)?;
         if !located.exists {
-            return Err(failed(&std::io::ErrorKind::NotFound.into()));
+            return Err(unreadable(path, &std::io::ErrorKind::NotFound.into()));
         }
-        if !places.is_folder(&located.path) {
-            return Ok(vec![(located.path.clone(), places.identity(&located.path).map_err(|error| failed(&error))?)]);
+        if !places.is_folder(&located.path).or_unreadable(path)? {
+            return Ok(vec![(located.path.clone(), places.identity(&located.path).or_unreadable(path)?)]);
         }
         let mut files = Vec::new();
-        for entry in places.entries(&located.path).map_err(|error| failed(&error))? {
+        for entry in places.entries(&located.path).or_unreadable(path)? {
             if entry.name.to_str().is_some_and(|name| name.starts_with(['.', '_'])) {
                 continue;
             }
@@ -80,7 +79,7 @@ impl Walk<'_> {
             if entry.folder {
                 return Err(within(&file));
             }
-            files.push((file.clone(), places.identity(&file).map_err(|error| failed(&error))?));
+            files.push((file.clone(), places.identity(&file).or_unreadable(path)?));
         }
         Ok(files)
     }

@@ -44,7 +44,11 @@ fn count(counted: &mut (usize, Option<String>), name: impl FnOnce() -> String) {
 
 /// Lists the files of `placed`, the partitions of `table`.
 pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartition]) {
-    let names = if table.exists { walk.tree.names(&table.path).unwrap_or_default() } else { Vec::new() };
+    let listed = if table.exists { places::unless_absent(walk.tree.names(&table.path)) } else { Ok(None) };
+    let names = match listed {
+        Ok(names) => names.unwrap_or_default(),
+        Err(error) => return walk.findings.add(unreadable(&table.path, &error)),
+    };
     if !walk.is_migrated(&table.path, &names) && walk.is_kept(&table.path, &names) {
         return;
     }

@@ -63,6 +63,25 @@ fn a_walk_ends_at_the_first_file_above_the_limit() {
 }
 
 #[test]
+fn a_staging_folder_that_cannot_be_read_fails_a_poll() {
+    let folder = table(&["a", "_temporary/0/x"]);
+    let poll = || {
+        let roots = Roots::of(&HiveFiles::at(folder.path().to_str().unwrap()), &Places::local());
+        let mut findings = Findings::new(&TableName::new("d", "t"));
+        let reach = (&Partitions::FromFolders, Coverage { finds_signs: true, ..Coverage::ALL });
+        let table = roots.resolve(folder.path()).unwrap();
+        let listing = list(&table, &roots, reach, &Default::default(), None, &mut findings);
+        findings.into_result().map(|()| listing.writers)
+    };
+    let link = |name: &str, to: &str| std::os::unix::fs::symlink(to, folder.path().join("_temporary").join(name));
+    link("vanished", "nowhere").unwrap();
+    assert!(poll().unwrap()[0].modified_at > 0);
+    // Unlike a missing permission, a link to itself also stops the root user.
+    link("loop", "loop").unwrap();
+    assert_eq!(poll().unwrap_err().code(), Code::SourceUnreadable);
+}
+
+#[test]
 fn side_files_are_no_data_whatever_they_are() {
     let folder = table(&["b", "a", "_SUCCESS", ".a.crc", "_temporary/0/x", ".hive-staging/x", "zero_empty"]);
     let (listing, problems, notes) = walk(&folder, &described(&[], None));

@@ -1,14 +1,18 @@
 //! Finds the signs of jobs that are writing a table: the staging folders of Hadoop's, Spark's and Hive's committers.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::path::Path;
+use std::time::UNIX_EPOCH;
 
 use skein_engine_formats::schema::partitions;
+use skein_engine_storage::places::{Places, unless_absent};
 use skein_model::round::{Partition, Writer};
 
 use super::{Listing, MAX_FILES, Walk};
 use crate::location::names::data_stem;
-use crate::location::tree::{Kind, Tree};
+use crate::location::tree::Tree;
+use crate::location::unreadable;
 
 /// Hadoop's committer can move each task's files into the table at once, so this folder can be empty in the middle of a job.
 pub(super) const TEMPORARY_FOLDER: &str = "_temporary";
@@ -75,31 +79,43 @@ impl Walk<'_> {
         if !name.ends_with(COPYING) && !is_staging(name) {
             return;
         }
-        // A job may end at any moment of this search, so what cannot be read any more is no error.
-        let places = self.roots.places();
-        let own = self.tree.is_folder(path).then(|| Tree::list(places, path, MAX_FILES, None).ok()).flatten();
-        let tree = own.as_ref().unwrap_or(&self.tree);
-        let (mut open, mut staged) = (vec![(path.to_owned(), values.to_vec())], BTreeSet::from([values.to_vec()]));
-        let mut newest = 0;
-        for _ in 0..MAX_ENTRIES {
-            let Some((place, values)) = open.pop() else { break };
-            let modified_nanos = match tree.look(&place, self.roots) {
-                Ok(Kind::File(identity)) => identity.modified_nanos,
-                Ok(Kind::Folder) => tree.modified_nanos(&place),
-                Ok(Kind::Other) | Err(_) => 0,
-            };
-            newest = newest.max(modified_nanos / 1_000_000);
-            for name in tree.names(&place).unwrap_or_default() {
-                let level = name.to_str().and_then(partitions::key_value).and_then(Result::ok);
-                let below: Partition = values.iter().cloned().chain(level.map(|level| level.value)).collect();
-                staged.insert(below.clone());
-                open.push((place.join(name), below));
+        let (staged, modified_at) = match staged_at(self.roots.places(), &self.tree, path, values) {
+            Ok(found) => found,
+            // Jobs keep their staging folders private. Nothing shows that such a job has ended, so it counts as running.
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                (BTreeSet::from([values.to_vec()]), UNIX_EPOCH.elapsed().map_or(0, |now| now.as_secs() * 1_000))
             }
-        }
-        let writer =
-            |values| Writer { partition: Some(values), path: Some(path.display().to_string()), modified_at: newest };
+            Err(error) => return self.findings.add(unreadable(path, &error)),
+        };
+        let writer = |values| Writer { partition: Some(values), path: Some(path.display().to_string()), modified_at };
         signs.writers.extend(staged.into_iter().map(writer));
     }
+}
+
+/// The partitions that the sign at `path` stages files for, and its last change in milliseconds since 1970. A job may end at any
+/// moment, so entries may vanish.
+fn staged_at(
+    places: &Places,
+    tree: &Tree,
+    path: &Path,
+    values: &[Option<String>],
+) -> io::Result<(BTreeSet<Partition>, u64)> {
+    let own = if tree.is_folder(path) { unless_absent(Tree::list(places, path, MAX_FILES, None))? } else { None };
+    let tree = own.as_ref().unwrap_or(tree);
+    let mut open = vec![(path.to_owned(), values.to_vec())];
+    let mut staged = BTreeSet::from([values.to_vec()]);
+    let mut newest = 0;
+    for _ in 0..MAX_ENTRIES {
+        let Some((place, values)) = open.pop() else { break };
+        newest = newest.max(unless_absent(tree.modified_nanos(&place))?.unwrap_or(0) / 1_000_000);
+        for name in unless_absent(tree.names(&place))?.unwrap_or_default() {
+            let level = name.to_str().and_then(partitions::key_value).and_then(Result::ok);
+            let below: Partition = values.iter().cloned().chain(level.map(|level| level.value)).collect();
+            staged.insert(below.clone());
+            open.push((place.join(name), below));
+        }
+    }
+    Ok((staged, newest))
 }
 
 #[cfg(test)]

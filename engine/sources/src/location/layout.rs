@@ -13,7 +13,7 @@ use skein_model::problem::Code;
 use super::names::{data_stem, is_document, is_excluded, is_firehose_failures, is_value, plain};
 use super::recent::RecentDatabases;
 use super::side_files::SideFile;
-use super::tables::{self, DATABASE_ENDING, DEFAULT_DATABASE};
+use super::tables::{self, DATABASE_ENDING, DEFAULT_DATABASE, or_empty, try_any};
 use super::tree::FOLDER_MARK;
 use super::{unreadable, unrelated};
 
@@ -61,7 +61,7 @@ impl FolderLayout {
         let name = name_of(root);
         let parent = root.parent().filter(|parent| is_database(parent)).map(database_name);
         let table = |name: &str| TableName::new(parent.as_deref().unwrap_or(DEFAULT_DATABASE), plain(name));
-        if reader.places.single_file(root).is_some() {
+        if reader.places.single_file(root)?.is_some() {
             return Ok(Self::Table(table(data_stem(&name).unwrap_or(&name))));
         }
         match told {
@@ -89,7 +89,7 @@ impl FolderLayout {
             None if has_databases => Self::Hive,
             None if is_database(root) => database(FileTables::None),
             None if is_table => Self::Table(table(&name)),
-            None if folders.iter().any(|folder| tables::holds_tables(reader.places, folder)) => Self::Hive,
+            None if try_any(folders, |folder| tables::holds_tables(reader.places, folder))? => Self::Hive,
             None => database(FileTables::None),
             _ if *is_managed => Self::Table(table(&name)),
             _ if has_databases || (*is_rds_export && !contents.has_partitions() && !folders.is_empty()) => {
@@ -98,7 +98,7 @@ impl FolderLayout {
             _ if is_database(root) && !folders.is_empty() => database(FileTables::NamedAsData),
             _ if is_database(root) || has_several_tables() => database(FileTables::All),
             _ if is_table || *has_manifest || contents.has_partitions() => Self::Table(table(&name)),
-            _ if folders.iter().any(|folder| holds_tables(reader, folder)) => Self::Warehouse,
+            _ if try_any(folders, |folder| holds_tables(reader, folder))? => Self::Warehouse,
             _ => database(FileTables::NamedAsData),
         })
     }
@@ -115,20 +115,6 @@ impl FolderLayout {
         }
     }
 
-    /// The path of every table.
-    pub(crate) fn table_paths(
-        &self,
-        reader: &FolderReader<'_>,
-        root: &Path,
-        kept: &TablePaths,
-    ) -> io::Result<BTreeMap<TableName, PathBuf>> {
-        let mut paths = self.paths(reader, root, kept, None)?;
-        if *self == Self::Hive {
-            paths.retain(|_, path| reader.places.is_folder(path));
-        }
-        Ok(paths)
-    }
-
     /// The folder of `table`, or its only file.
     pub(crate) fn folder_of(
         &self,
@@ -138,9 +124,10 @@ impl FolderLayout {
         table: &TableName,
         recent: &RecentDatabases,
     ) -> io::Result<Option<PathBuf>> {
+        let exists = |path: &Path| reader.places.is_present(path);
         if let Some(path) = kept.get(table).map(Path::new)
             && self.may_keep(root, path)
-            && (reader.places.is_folder(path) || reader.places.single_file(path).is_some())
+            && exists(path)?
         {
             return Ok(Some(path.to_owned()));
         }
@@ -157,9 +144,10 @@ impl FolderLayout {
             Some(path) => Path::new(path) == usual.as_path(),
             None => kept.values().all(|path| Path::new(path) != usual.as_path()),
         };
-        let mut usual = databases.iter().map(|database| database.join(&table.table));
-        if let Some(usual) = usual.find(|usual| has_this_name(usual) && reader.places.is_folder(usual)) {
-            return Ok(Some(usual));
+        for usual in databases.iter().map(|database| database.join(&table.table)) {
+            if has_this_name(&usual) && reader.places.is_folder(&usual)? {
+                return Ok(Some(usual));
+            }
         }
         let list = || {
             let found = self.paths(reader, root, kept, Some(table))?.into_iter();
@@ -169,7 +157,7 @@ impl FolderLayout {
                 found.filter(|(name, _)| if is_partial { name == table } else { name.database == table.database });
             Ok(named.map(|(name, path)| (name.table, path)).collect())
         };
-        recent.find(table, |path| reader.places.is_folder(path) || reader.places.single_file(path).is_some(), list)
+        recent.find(table, exists, list)
     }
 
     /// Whether `path` can be a table of its own. A root that is one table contains no other, and a root with tables is not one.
@@ -182,7 +170,7 @@ impl FolderLayout {
     }
 
     /// The path of each table. Those that cannot be the `wanted` one may be missing.
-    fn paths(
+    pub(crate) fn paths(
         &self,
         reader: &FolderReader<'_>,
         root: &Path,
@@ -197,6 +185,7 @@ impl FolderLayout {
                 let mut folders = FolderContents::of(reader, root)?.folders;
                 folders.sort_by_key(|folder| !is_database(folder));
                 let mut loose = Vec::new();
+                let files = if *self == Self::Hive { FileTables::None } else { FileTables::NamedAsData };
                 for folder in folders {
                     let database = database_name(&folder);
                     if wanted.is_some_and(|table| table.database != database && !table.table.starts_with(&database)) {
@@ -204,9 +193,9 @@ impl FolderLayout {
                     }
                     match FolderContents::of(reader, &folder) {
                         Ok(contents) if contents.is_table() && !is_database(&folder) => loose.push(folder),
-                        Ok(contents) => add_database(&mut found, &database, contents, FileTables::NamedAsData),
+                        Ok(contents) => add_database(&mut found, &database, contents, files),
                         Err(error) => {
-                            _ = found.insert(TableName::new(database, tables::unreadable_name(&error)), folder)
+                            _ = found.insert(TableName::new(database, tables::unreadable_name(error)?), folder)
                         }
                     }
                 }
@@ -339,10 +328,10 @@ pub(crate) fn readable_side_file(places: &Places, path: &Path) -> io::Result<Opt
 }
 
 /// Whether the folder is no table, and has a folder that is one.
-fn holds_tables(reader: &FolderReader<'_>, folder: &Path) -> bool {
-    let is_table = |folder: &PathBuf| FolderContents::of(reader, folder).is_ok_and(|contents| contents.is_table());
-    FolderContents::of(reader, folder)
-        .is_ok_and(|contents| !contents.is_table() && contents.folders.iter().any(is_table))
+fn holds_tables(reader: &FolderReader<'_>, folder: &Path) -> io::Result<bool> {
+    let contents_of = |folder: &Path| or_empty(FolderContents::of(reader, folder));
+    let contents = contents_of(folder)?;
+    Ok(!contents.is_table() && try_any(&contents.folders, |folder| Ok(contents_of(folder)?.is_table()))?)
 }
 
 fn name_of(path: &Path) -> String {
@@ -427,7 +416,7 @@ mod tests {
         let layout = FolderLayout::detect(&reader, &root, Some(FolderKind::Auto), |_| false).unwrap();
         let orders = TableName::new("shop", "orders");
         let kept = TablePaths::from([(orders.clone(), elsewhere.display().to_string())]);
-        let listed = layout.table_paths(&reader, &root, &kept).unwrap();
+        let listed = layout.paths(&reader, &root, &kept, None).unwrap();
         assert_eq!(listed, BTreeMap::from([(TableName::new("shop", "orders_2"), root.join("orders"))]));
         let find = || layout.folder_of(&reader, &root, &kept, &orders, &Default::default()).unwrap();
         assert_eq!(find().as_ref(), Some(&elsewhere));

@@ -30,10 +30,12 @@ impl RecentDatabases {
     pub(super) fn find(
         &self,
         table: &TableName,
-        exists: impl FnOnce(&Path) -> bool,
+        exists: impl FnOnce(&Path) -> io::Result<bool>,
         list: impl FnOnce() -> io::Result<BTreeMap<String, PathBuf>>,
     ) -> io::Result<Option<PathBuf>> {
-        if let Some(path) = self.remembered(table).filter(|path| exists(path)) {
+        if let Some(path) = self.remembered(table)
+            && exists(&path)?
+        {
             return Ok(Some(path));
         }
         let tables = list()?;
@@ -68,7 +70,7 @@ mod tests {
                 is_listed = true;
                 Ok((0..LEAST_TABLES).map(|number| (format!("t{number}"), format!("/T{number}").into())).collect())
             };
-            let path = recent.find(&TableName::new("d", table), |_| exists, list).unwrap();
+            let path = recent.find(&TableName::new("d", table), |_| Ok(exists), list).unwrap();
             assert_eq!(path, table.strip_prefix('t').map(|number| format!("/T{number}").into()));
             is_listed
         };

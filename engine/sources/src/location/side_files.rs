@@ -2,12 +2,14 @@
 //! selects the files to open, and their contents decide.
 
 use std::io::{self, BufRead, BufReader, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 use skein_engine_storage::places::{Places, object};
+
+use super::tables::try_any;
 
 /// A longer file is taken as data.
 const MAX_BYTES: u64 = 64 << 20;
@@ -149,11 +151,9 @@ impl SideFile {
             SideFileName::AthenaManifest => {
                 // A table can be a list of addresses too, so the list must belong to a query or to its folder.
                 let id = name.trim_end_matches(ATHENA_MANIFEST);
-                let is_beside = |name: &str| places.single_file(&path.with_file_name(name)).is_some();
-                let is_of_query = |listed: String| {
-                    uuid::Uuid::try_parse(id).is_ok() || is_beside(&listed) || is_beside(&format!("{id}.metadata"))
-                };
-                last_listed_name(stream)?.is_some_and(is_of_query).then_some(Self::AthenaManifest)
+                let Some(listed) = last_listed_name(stream)? else { return Ok(None) };
+                let beside = [listed, format!("{id}.metadata")].map(|name| path.with_file_name(name));
+                (uuid::Uuid::try_parse(id).is_ok() || has_any_file(places, beside)?).then_some(Self::AthenaManifest)
             }
             SideFileName::AthenaMetadata => is_query_metadata(stream)?.then_some(Self::AthenaMetadata),
             SideFileName::RdsTask => {
@@ -186,7 +186,7 @@ impl SideFile {
 }
 
 /// `None` unless the whole stream is a manifest: in Redshift's form, or in another known one with an address that `is_own`.
-fn manifest(stream: impl Read, is_own: impl Fn(&str) -> bool) -> io::Result<Option<SideFile>> {
+fn manifest(stream: impl Read, is_own: impl Fn(&str) -> io::Result<bool>) -> io::Result<Option<SideFile>> {
     let mut files = Vec::new();
     let mut documents = serde_json::Deserializer::from_reader(stream).into_iter::<Value>().enumerate().peekable();
     while let Some((number, parsed)) = documents.next() {
@@ -212,18 +212,25 @@ fn manifest(stream: impl Read, is_own: impl Fn(&str) -> bool) -> io::Result<Opti
             return Ok(None);
         }
     }
-    let is_manifest = files.iter().take(TRIED_ADDRESSES).any(|file| is_own(&file.address));
+    let is_manifest = try_any(files.iter().take(TRIED_ADDRESSES), |file| is_own(&file.address))?;
     Ok(is_manifest.then_some(SideFile::Manifest(files)))
 }
 
 /// Whether an `address` leads through the folder of the manifest at `path`. If the export was moved, its file must be there.
-fn leads_below(places: &Places, path: &Path, address: &str) -> bool {
+fn leads_below(places: &Places, path: &Path, address: &str) -> io::Result<bool> {
     let folder = path.parent().unwrap_or(path);
-    let is_there = |below: &str| {
-        !below.starts_with('/') && !below.contains("..") && places.single_file(&folder.join(below)).is_some()
-    };
-    address.rsplit('/').skip(1).any(|name| folder.file_name() == Some(name.as_ref()))
-        || address.match_indices('/').any(|(slash, _)| is_there(&address[slash + 1..]))
+    let tails = address.match_indices('/').map(|(slash, _)| &address[slash + 1..]);
+    let moved = tails.filter(|below| !below.starts_with('/') && !below.contains("..")).map(|below| folder.join(below));
+    Ok(address.rsplit('/').skip(1).any(|name| folder.file_name() == Some(name.as_ref()))
+        || has_any_file(places, moved)?)
+}
+
+/// The `paths` come from a file that may hold rows, so they need not be valid.
+fn has_any_file(places: &Places, paths: impl IntoIterator<Item = PathBuf>) -> io::Result<bool> {
+    try_any(paths, |path| match places.single_file(&path) {
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(false),
+        found => Ok(found?.is_some()),
+    })
 }
 
 /// `None` unless the `document` has one of the [`MANIFEST_FORMS`].

@@ -10,7 +10,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use skein_engine_storage::failure::is_outage;
-use skein_engine_storage::places::Places;
+use skein_engine_storage::places::{Places, unless_absent};
+use skein_engine_storage::refusal::StoreRefusal;
 use skein_model::ids::TableName;
 
 use super::names::{LOG_FOLDER, is_value};
@@ -52,16 +53,12 @@ pub(super) fn folder_of(
 ) -> io::Result<Option<PathBuf>> {
     // The spelling that Hive itself uses, before looking through thousands of names.
     let usual = warehouse.join(format!("{}{DATABASE_ENDING}", table.database)).join(&table.table);
-    if places.is_folder(&usual) {
+    if places.is_folder(&usual)? {
         return Ok(Some(usual));
     }
     let list = || candidates(places, warehouse, table);
     let is_table = |path: &Path| {
-        if path.parent() == Some(warehouse) {
-            holds_data(places, path).unwrap_or(false)
-        } else {
-            places.is_folder(path)
-        }
+        if path.parent() == Some(warehouse) { holds_data(places, path) } else { places.is_folder(path) }
     };
     recent.find(table, is_table, list)
 }
@@ -72,8 +69,7 @@ fn candidates(places: &Places, warehouse: &Path, wanted: &TableName) -> io::Resu
     let mut tables = BTreeMap::new();
     for name in [&format!("{}{DATABASE_ENDING}", wanted.database), &wanted.database] {
         for database in top.iter().filter(|folder| folder.name.to_lowercase() == *name) {
-            // An unreadable database has no table that can be found.
-            for folder in or_empty(folders(places, &database.path))? {
+            for folder in unless_absent(folders(places, &database.path))?.unwrap_or_default() {
                 tables.entry(folder.name.to_lowercase()).or_insert(folder.path);
             }
         }
@@ -97,20 +93,25 @@ fn add_all(places: &Places, database: &str, folder: &Path, tables: &mut BTreeSet
     }
     match folders(places, folder) {
         Ok(found) => found.iter().for_each(|table| add(database, &table.name.to_lowercase(), tables)),
-        Err(error) if is_outage(&error) => return Err(error),
-        Err(error) => add(database, &unreadable_name(&error), tables),
+        Err(error) => add(database, &unreadable_name(error)?, tables),
     }
     Ok(())
 }
 
-/// Takes an unreadable folder for empty, unless the error says nothing about that folder.
-fn or_empty<T>(listed: io::Result<Vec<T>>) -> io::Result<Vec<T>> {
-    listed.or_else(|error| if is_outage(&error) { Err(error) } else { Ok(Vec::new()) })
+/// Takes a folder that stays unreadable for empty, so that it does not stop the others. It is listed under an [`unreadable_name`].
+pub(super) fn or_empty<T: Default>(listed: io::Result<T>) -> io::Result<T> {
+    listed.or_else(|error| unreadable_name(error).map(|_| T::default()))
 }
 
-/// Stands for the tables of a database that cannot be listed.
-pub(super) fn unreadable_name(error: &io::Error) -> String {
-    format!("(unreadable: {})", error.kind())
+/// Stands for the tables of a database that cannot be listed. Returns the error instead if another request may succeed.
+pub(super) fn unreadable_name(error: io::Error) -> io::Result<String> {
+    use io::ErrorKind::{InvalidInput, NotFound, PermissionDenied};
+    let is_refusal = StoreRefusal::inside(&error).is_some() && !is_outage(&error);
+    if is_refusal || matches!(error.kind(), InvalidInput | NotFound | PermissionDenied) {
+        Ok(format!("(unreadable: {})", error.kind()))
+    } else {
+        Err(error)
+    }
 }
 
 fn add(database: &str, table: &str, tables: &mut BTreeSet<TableName>) {
@@ -128,9 +129,19 @@ fn folders(places: &Places, folder: &Path) -> io::Result<Vec<Folder>> {
 }
 
 /// Whether the folder is a database: it has no data of its own, and a folder that has.
-pub(super) fn holds_tables(places: &Places, folder: &Path) -> bool {
-    holds_data(places, folder).is_ok_and(|has_data| !has_data)
-        && folders(places, folder).is_ok_and(|all| all.iter().any(|one| holds_data(places, &one.path).unwrap_or(false)))
+pub(super) fn holds_tables(places: &Places, folder: &Path) -> io::Result<bool> {
+    Ok(!holds_data(places, folder)?
+        && try_any(&or_empty(folders(places, folder))?, |one| holds_data(places, &one.path))?)
+}
+
+/// Like [`Iterator::any`], and ends at the first error.
+pub(super) fn try_any<T>(items: impl IntoIterator<Item = T>, test: impl Fn(T) -> io::Result<bool>) -> io::Result<bool> {
+    for item in items {
+        if test(item)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Whether the folder is a table: it has partitions, files or a Delta log of its own.
@@ -162,8 +173,19 @@ mod tests {
 
     #[test]
     fn a_folder_is_not_taken_for_empty_in_an_outage() {
-        assert!(or_empty::<u8>(Err(io::ErrorKind::PermissionDenied.into())).unwrap().is_empty());
-        assert!(or_empty::<u8>(Err(io::ErrorKind::ConnectionRefused.into())).is_err());
+        assert!(or_empty::<Vec<u8>>(Err(io::ErrorKind::PermissionDenied.into())).unwrap().is_empty());
+        for kind in [io::ErrorKind::ConnectionRefused, io::ErrorKind::TimedOut, io::ErrorKind::Other] {
+            assert!(or_empty::<Vec<u8>>(Err(kind.into())).is_err(), "{kind}");
+        }
+    }
+
+    #[test]
+    fn a_table_whose_folder_cannot_be_examined_is_not_taken_for_missing() {
+        let root = warehouse(&["music.db"]);
+        // Unlike a missing permission, a link to itself also stops the root user.
+        std::os::unix::fs::symlink("plays", root.path().join("music.db/plays")).unwrap();
+        let table = TableName::new("music", "plays");
+        assert!(folder_of(&Places::local(), root.path(), &table, &Default::default()).is_err());
     }
 
     #[test]

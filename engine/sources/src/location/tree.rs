@@ -11,12 +11,12 @@ use std::{fs, io};
 
 use skein_engine_storage::files::{BelowFolder, FolderFilter};
 use skein_engine_storage::fingerprint::Identity;
-use skein_engine_storage::places::{Places, object, too_many_files};
+use skein_engine_storage::places::{Places, is_local_folder, object, too_many_files};
 use skein_model::problem::Problem;
 
 pub(crate) use super::store_tree::FOLDER_MARK;
 use super::store_tree::StoreTree;
-use super::{Roots, forbidden, unreadable};
+use super::{OrUnreadable, Roots, forbidden, unreadable};
 
 /// The places below a folder.
 #[derive(Debug)]
@@ -112,11 +112,11 @@ impl Tree {
         }
     }
 
-    /// When a folder or its mark was last modified, nanoseconds since 1970; 0 if that is not known.
-    pub(crate) fn modified_nanos(&self, folder: &Path) -> u64 {
+    /// When a file, a folder or a folder's mark was last modified, nanoseconds since 1970; 0 for a folder without a mark.
+    pub(crate) fn modified_nanos(&self, place: &Path) -> io::Result<u64> {
         match self {
-            Self::Disk => Identity::at(folder).map_or(0, |identity| identity.modified_nanos),
-            Self::Store(store) => store.marked_at(folder),
+            Self::Disk => Ok(Identity::at(place)?.modified_nanos),
+            Self::Store(store) => Ok(store.marked_at(place)),
         }
     }
 
@@ -136,25 +136,25 @@ impl Tree {
         Ok(names)
     }
 
-    /// Whether there is a folder at `place`, or a link to one.
+    /// Whether there is a folder at `place`, or a link to one. A path that cannot be examined counts as one, so that the caller
+    /// fails when it reads it.
     pub(crate) fn is_folder(&self, place: &Path) -> bool {
         match self {
-            Self::Disk => place.is_dir(),
+            Self::Disk => is_local_folder(place).unwrap_or(true),
             Self::Store(store) => store.is_folder(place),
         }
     }
 
     /// What stands at `place`; a link must lead to a place under the roots.
     pub(crate) fn look(&self, place: &Path, roots: &Roots) -> Result<Kind, Problem> {
-        let failed = |error: &io::Error| unreadable(place, error);
         let Self::Store(store) = self else {
-            let mut metadata = place.symlink_metadata().map_err(|error| failed(&error))?;
+            let mut metadata = place.symlink_metadata().or_unreadable(place)?;
             if metadata.is_symlink() {
-                let target = place.canonicalize().map_err(|error| failed(&error))?;
+                let target = place.canonicalize().or_unreadable(place)?;
                 if !roots.hold(&target) {
                     return Err(forbidden(place));
                 }
-                metadata = target.metadata().map_err(|error| failed(&error))?;
+                metadata = target.metadata().or_unreadable(place)?;
             }
             return Ok(match () {
                 () if metadata.is_dir() => Kind::Folder,
@@ -167,7 +167,7 @@ impl Tree {
             (true, Some(identity)) if identity.bytes > 0 => Ok(Kind::Other),
             (true, _) => Ok(Kind::Folder),
             (false, Some(identity)) => Ok(Kind::File(identity)),
-            (false, None) => Err(failed(&io::ErrorKind::NotFound.into())),
+            (false, None) => Err(unreadable(place, &io::ErrorKind::NotFound.into())),
         }
     }
 

@@ -36,7 +36,7 @@ impl Source {
         let Some(config) = source.free_layout() else { return Ok(BTreeMap::new()) };
         let root = Path::new(&config.warehouse);
         let reader = source.folder_reader(config, &source.places);
-        let paths = source.layout(config).and_then(|layout| layout.table_paths(&reader, root, &config.table_paths));
+        let paths = source.layout(config).and_then(|layout| layout.paths(&reader, root, &config.table_paths, None));
         paths.map_err(|error| failure(unreadable(root, &error)))
     }
 
@@ -100,7 +100,7 @@ pub(crate) fn table_folder(metadata_file: &str) -> Option<String> {
 }
 
 fn of_folder(places: &Places, root: &Path, wanted: &DatabaseScope) -> io::Result<SourceLookup> {
-    if !places.is_folder(root) {
+    if !places.is_folder(root)? {
         return Ok(SourceLookup::Files);
     }
     let mut search = IcebergSearch { places, wanted, has_tables: false };

@@ -169,6 +169,17 @@ fn a_refusal_has_its_advice_whatever_the_name_of_the_table() {
 }
 
 #[test]
+fn a_refused_listing_is_not_taken_for_a_missing_folder() {
+    for code in ["AccessDenied", "ExpiredToken"] {
+        let (options, _requests) = scripted(&[&failing(403, code), &failing(403, code)]);
+        let places = crate::places::Places::from(Files::with_objects(Arc::default(), Arc::new(table_in(options).0)));
+        let place = std::path::Path::new("s3://lake/apple");
+        assert!(StoreRefusal::inside(&places.is_folder(place).unwrap_err()).is_some());
+        assert!(StoreRefusal::inside(&places.single_file(place).unwrap_err()).is_some());
+    }
+}
+
+#[test]
 fn a_head_request_with_wrong_keys_is_not_taken_for_a_denial() {
     let (options, _requests) = scripted(&["403 x\r\n\r\n", &failing(403, "InvalidAccessKeyId")]);
     let (stores, table) = table_in(options);
