@@ -94,6 +94,15 @@ impl Published {
         core.act(|plane| plane.require_metadata(head.metadata_location.clone())).await
     }
 
+    /// The head, if the table is as the ledger has recorded it. Fails if it cannot be read.
+    pub(crate) async fn known_head(&self, core: &Core) -> Result<Option<TargetHead>, Failure> {
+        let Some(head) = self.head(core).await? else { return Ok(None) };
+        self.require_metadata(core, &head).await?;
+        let is_known =
+            self.is_as_recorded(&head) && !head.is_misreported && self.forgotten_handover(core, &head).is_none();
+        Ok(is_known.then_some(head))
+    }
+
     /// Whether the catalog accepts commits to the table. The probe changes nothing.
     pub async fn takes_commits(&self, core: &Core) -> Result<Ability, Failure> {
         let request =

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use skein_decisions::index::small_files::Occasion;
 use skein_decisions::round::compaction;
 use skein_decisions::schedule::has_heavy_preparation;
+use skein_ledger::fitness::Confirmation;
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
@@ -49,10 +50,7 @@ pub async fn is_unchanged(core: &Core, id: MigrationId) -> Result<bool, FollowEr
     if !has_same_source {
         return Ok(false);
     }
-    let Some(head) = published.head(core).await? else { return Ok(false) };
-    if !published.is_as_recorded(&head) || head.is_misreported || published.forgotten_handover(core, &head).is_some() {
-        return Ok(false);
-    }
+    let Some(head) = published.known_head(core).await? else { return Ok(false) };
     Ok(published.judge_target(core, &index, &head, true).await?.survey.is_as_known())
 }
 
@@ -70,7 +68,11 @@ fn at_rest(core: &Core, state: &State, id: MigrationId) -> Option<(Migration, Ar
         && migration.following.as_ref().is_none_or(|known| known.lag.behind == 0 && known.lag.problem.is_none())
         && migration.verified().is_none_or(|last| last.result == Comparison::Equal);
     let is_selected = policy.spec.source.selects(&migration.dataset);
-    (is_plain && is_idle && is_complete && is_selected).then(|| (migration.clone(), policy))
+    // Only a sync compares the table with what a second node sees.
+    let is_alone = [&state.version_of(migration)?.source_connection, &migration.target_connection]
+        .into_iter()
+        .all(|connection| state.second_nodes(core.node, connection, Confirmation::IfAvailable).is_none());
+    (is_plain && is_idle && is_complete && is_selected && is_alone).then(|| (migration.clone(), policy))
 }
 
 /// A first copy without `follow` records no hash of the source's definition or of the policy, so its plan is compared instead.

@@ -441,7 +441,8 @@ impl TargetStore for ScriptedPlane {
     }
 
     async fn require_metadata(&self, location: String) -> Result<(), Failure> {
-        let exists = self.world.lock().store.metadata(&location).is_some();
+        let inner = self.world.lock();
+        let exists = !inner.has_lost_metadata && inner.store.metadata(&location).is_some();
         if exists { Ok(()) } else { Err(refuse(Code::Io, &location, "it is missing")) }
     }
 

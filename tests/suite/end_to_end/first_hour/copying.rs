@@ -125,6 +125,12 @@ fn a_second_run_that_finds_no_change_counts_every_table_and_repeats_its_omission
     for part in ["3 tables are published: 9 rows", "omitted from a.c", "read a.a with"] {
         assert!(said.contains(part), "{part}: {said}");
     }
+
+    world.write(&[("a.db/b/y", FEW)]);
+    let said = copy();
+    for (table, label) in [("a.a ", "earlier; in sync"), ("a.b ", "updated; in sync")] {
+        assert!(said.lines().any(|line| line.starts_with(table) && line.contains(label)), "{table}: {said}");
+    }
 }
 
 #[test]

@@ -345,7 +345,8 @@ fn listing(done: &[&CopiedTable], lines: usize) -> String {
             }
         }
         let read_back = if table.checked() == Checked::Metadata {
-            "earlier; in sync, and its files are present".to_owned()
+            let is_updated = table.recheck.as_ref().is_some_and(|recheck| !recheck.events.is_empty());
+            format!("{}; in sync, and its files are present", if is_updated { "updated" } else { "earlier" })
         } else if table.checked() == Checked::PartlyArchived {
             output::tinted(Tone::Attention, "archived source files were not read")
         } else if table.is_only_counted() {

@@ -219,7 +219,7 @@ impl Poll {
             known_version.as_ref(),
         )
         .await?;
-        let is_target_known = self.follows_publication || self.is_target_known(core).await?;
+        let is_target_known = self.follows_publication || self.published.known_head(core).await?.is_some();
         if !is_target_known {
             core.require_lake(&self.published.connection).await?;
         }
@@ -234,15 +234,6 @@ impl Poll {
             found.as_of = found.as_of.min(in_step_at);
         }
         Ok(found)
-    }
-
-    /// Whether the table is as the ledger has recorded it.
-    async fn is_target_known(&self, core: &Core) -> Result<bool, FollowError> {
-        let Some(head) = self.published.head(core).await? else { return Ok(false) };
-        self.published.require_metadata(core, &head).await?;
-        Ok(self.published.is_as_recorded(&head)
-            && !head.is_misreported
-            && self.published.forgotten_handover(core, &head).is_none())
     }
 
     async fn store_in_pages(&self, core: &Core, index: TableIndex) -> Result<(), DocumentError> {

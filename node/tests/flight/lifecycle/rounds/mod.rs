@@ -3,6 +3,7 @@
 mod record;
 mod reverting;
 mod stopping;
+mod unchanged;
 
 use std::time::Duration;
 

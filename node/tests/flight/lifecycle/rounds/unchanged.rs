@@ -1,0 +1,48 @@
+//! The shortcut of a repeated copy never passes a table that a sync would stop.
+
+use serde_json::json;
+use skein_model::connection::{Connection, IcebergTarget};
+
+use super::{followed, ground};
+use crate::lifecycle::stale_hosts::followed_table;
+use crate::support::site::{Site, simulate};
+
+/// Syncs the table, so that its index has the source's definition.
+async fn sync(site: &Site) {
+    let id = site.id("a");
+    site.post("/v1/sync", json!({ "migrations": [id] }).to_string()).await;
+    site.until("the sync is answered", |state| {
+        let following = state.migration(id).unwrap().following.as_ref();
+        following.is_some_and(|following| following.syncs_answered > 0)
+    })
+    .await;
+    site.until_at_rest().await;
+}
+
+async fn is_unchanged(site: &Site) -> bool {
+    site.post("/v1/unchanged", json!({ "migrations": [site.id("a")] }).to_string()).await != json!([])
+}
+
+#[test]
+fn a_table_without_its_metadata_file_is_not_unchanged() {
+    simulate(async {
+        let mut ground = ground(2);
+        let lake = IcebergTarget::sqlite("/lake/catalog.db", "s3://lake/w");
+        ground.config.connections.insert("lake".into(), Connection::Iceberg(lake));
+        let site = followed(ground).await;
+        sync(&site).await;
+        assert!(is_unchanged(&site).await);
+        site.world.lose_metadata();
+        assert!(!is_unchanged(&site).await);
+    });
+}
+
+#[test]
+fn a_table_that_a_second_node_could_see_differently_is_left_to_the_sync() {
+    simulate(async {
+        let (company, hosts) = followed_table().await;
+        let owner = &company.sites[hosts[0]];
+        sync(owner).await;
+        assert!(!is_unchanged(owner).await);
+    });
+}
