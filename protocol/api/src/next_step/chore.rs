@@ -4,6 +4,7 @@ use skein_decisions::cutover::blocker::{Blocker, BlockerKind};
 use skein_ledger::Migration;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::tasks::Comparison;
+use skein_model::problem::ProblemKind;
 use skein_policy::ReadinessKey as Gate;
 
 use crate::judgement::Judgement;
@@ -16,6 +17,8 @@ pub(super) enum Chore {
     /// Its probation has ended, but the imported usage shows a read of the old table after the cut-over.
     LateReaders,
     Retirement,
+    /// A service refuses the credentials of its polls, so a sync would fail too.
+    Credentials,
     Sync,
     Scan,
     /// A verification has shown that code gives another result on the new table.
@@ -33,7 +36,9 @@ impl Chore {
     pub(super) fn of(judged: &Judgement<'_>) -> Self {
         let Judgement { state, table, now, .. } = *judged;
         let unmoved = judged.policy.scans.unmoved(table);
+        let poll_problem = table.following.as_ref().and_then(|following| following.lag.problem.as_ref()?.kind());
         match table.handover() {
+            None if poll_problem == Some(ProblemKind::CredentialsRefused) => Self::Credentials,
             None if needs_sync(judged) => Self::Sync,
             // Also after the cut-over: a retirement ends the checks for late writes, which such a job would go on making.
             _ if unmoved.has_differences => Self::SameResults,

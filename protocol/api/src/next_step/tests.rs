@@ -14,7 +14,7 @@ use skein_ledger::tasks::Handover;
 use skein_model::data_plane::Class;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 
 use super::*;
 use crate::api::{CutoverView, NextKind};
@@ -361,6 +361,20 @@ fn a_table_that_has_lost_partitions_is_not_retired() {
     });
     assert_eq!(conditions(&scenario), [Some(Condition::LostPartitions)]);
     assert_eq!(policy_command(&scenario), "show d.a");
+}
+
+#[test]
+fn credentials_that_a_poll_finds_refused_are_repaired_before_any_sync() {
+    let (mut scenario, ids) = published(&["a", "b"], "{}");
+    let failed = Problem::new(Code::Io, "it", "why", "next");
+    for (id, problem) in [(ids[0], failed.clone()), (ids[1], failed.with_kind(ProblemKind::CredentialsRefused))] {
+        change(&mut scenario, id, |table| {
+            table.following.get_or_insert_default().lag.problem = Some(Box::new(problem))
+        });
+    }
+    assert_eq!(table_step(&scenario, ids[0]).kind, NextKind::Sync);
+    assert_eq!(table_step(&scenario, ids[1]).summary, "d.b is not in sync until you correct or renew the credentials.");
+    assert!(policy_command(&scenario).starts_with("connections check "), "{}", policy_command(&scenario));
 }
 
 #[test]

@@ -114,6 +114,13 @@ impl StepSubject<'_> {
     fn chore(&self, chore: Chore, scope: Scope) -> NextStep {
         match chore {
             Chore::Sync | Chore::CutoverRequest if self.record.pending().is_some() => of_pending_version(self.record),
+            Chore::Credentials => {
+                let summary =
+                    format!("{} not in sync until you correct or renew the credentials.", self.says("is", "are"));
+                let source = &self.record.policy.source_connection.0;
+                let command = ["connections", "check", source, "--target", &self.first.target_connection.0];
+                self.make(NextKind::Inspect, "See whose credentials are refused", summary, &command)
+            }
             Chore::Sync => self.sync(),
             Chore::Scan | Chore::SameResults | Chore::MovedWriters | Chore::MovedReaders => self.consumers(chore),
             Chore::LateReaders | Chore::Usage => self.usage(),
