@@ -54,7 +54,17 @@ impl Session {
             }
             let may_repeat = std::mem::take(&mut self.may_be_closed) && self.open.is_some();
             let read_once = |input: &mut dyn TInputProtocol| read.take().expect("a result is read only once")(input);
-            match self.call_once(name, arguments, declared, result_type, read_once) {
+            self.sequence = self.sequence.wrapping_add(1);
+            let left = Cell::new(MAX_ANSWER_BYTES);
+            let open = self.open.take().map_or_else(|| self.endpoint.connect(), Ok);
+            let mut open = open.inspect_err(|_| self.has_failed = true)?;
+            self.address.clone_from(&open.address);
+            let answer = self.exchange(&mut open.link, name, arguments, &left, result_type, read_once);
+            match answer {
+                Ok(_) => self.open = Some(open),
+                Err(_) => self.endpoint.close_idle(),
+            }
+            match self.meaning(answer, name, declared, left.get()) {
                 Err(MetastoreError::Broken { .. }) if may_repeat && read.is_some() => {}
                 answer => {
                     self.has_failed |=
@@ -65,23 +75,14 @@ impl Session {
         }
     }
 
-    fn call_once<T>(
-        &mut self,
+    /// `bytes_left` is 0 if the answer was cut off at its limit.
+    fn meaning<T>(
+        &self,
+        answer: thrift::Result<Answer<T>>,
         name: &'static str,
-        arguments: &[Field],
         declared: Option<i16>,
-        result_type: TType,
-        read: impl FnOnce(&mut dyn TInputProtocol) -> thrift::Result<T>,
+        bytes_left: u64,
     ) -> Result<T, MetastoreError> {
-        self.sequence = self.sequence.wrapping_add(1);
-        let left = Cell::new(MAX_ANSWER_BYTES);
-        let mut open = self.open.take().map_or_else(|| self.endpoint.connect(), Ok)?;
-        self.address.clone_from(&open.address);
-        let answer = self.exchange(&mut open.link, name, arguments, &left, result_type, read);
-        match answer {
-            Ok(_) => self.open = Some(open),
-            Err(_) => self.endpoint.close_idle(),
-        }
         let address = || self.address.to_string();
         match answer {
             Ok(Answer::Result(result)) => Ok(result),
@@ -93,7 +94,7 @@ impl Session {
             Ok(Answer::Refused(error)) => {
                 Err(MetastoreError::Failed { address: address(), call: name, why: error.message })
             }
-            Err(thrift::Error::Transport(error)) if left.get() > 0 => {
+            Err(thrift::Error::Transport(error)) if bytes_left > 0 => {
                 Err(MetastoreError::Broken { address: address(), call: name, why: error.message })
             }
             Err(thrift::Error::Transport(_)) => {

@@ -57,7 +57,7 @@ impl Engine {
         .await
     }
 
-    /// What catalogs have given out for the folders that a batch writes to.
+    /// The vended keys or encryption settings of the folders that a batch writes to.
     async fn credentials(&self, request: &BatchRequest) -> Result<Vec<(String, Vended)>, Failure> {
         // A worker does not load a placed table whose folders it is told.
         let placed = request.folders.values().flat_map(|folders| folders.data.iter().chain([&folders.location]));

@@ -53,7 +53,7 @@ pub trait Vendor: Debug + Send + Sync {
     fn vend(&self, table: &TableName, location: &str) -> Result<VendedKeys, Failure>;
 }
 
-/// What a catalog gives out for the folder of one table, as a node passes it to its workers.
+/// A catalog's keys or encryption settings for the folder of one table, as a node passes them to its workers.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Vended {
     /// Credentials, which come with the folder's encryption.

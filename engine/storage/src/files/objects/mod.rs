@@ -120,7 +120,7 @@ impl ObjectStores {
         self.catalogs.extend(s3_folder(location).map(|warehouse| (warehouse, catalog)));
     }
 
-    /// What a catalog gives out for the table that `location` belongs to, if anything.
+    /// The vended keys or encryption settings of the table that `location` belongs to, if it has any.
     pub(super) fn credentials(&self, location: &str) -> io::Result<Option<Vended>> {
         if let Some((warehouse, key)) = self.warehouse_of(location) {
             return Ok(Some(Vended::Keys(warehouse.credentials(key)?)));
