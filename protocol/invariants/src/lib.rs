@@ -8,6 +8,7 @@
 pub mod end;
 mod follower;
 mod list;
+mod protected;
 mod rules;
 mod step;
 mod view;

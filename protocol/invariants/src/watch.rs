@@ -10,13 +10,13 @@ use skein_ledger::audit::Head;
 use skein_ledger::entry::{Answer, Entry};
 use skein_ledger::fold::Proposal;
 use skein_ledger::migration::Migration;
-use skein_ledger::protection::SourceTable;
 use skein_ledger::state::State;
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, PolicyName};
 use skein_model::problem::Code;
 
 use super::list::{APPLIED_ONCE, CHANGES_AUDITED, KEYS_HONOURED, steps, wholes};
+use super::protected::ProtectedTables;
 use super::rules::audit::{Audited, changes_are_audited};
 use super::rules::protection::{self, SOURCES_PROTECTED};
 use super::rules::requests::{Applied, Keyed, keys_are_honoured};
@@ -41,8 +41,7 @@ pub struct Watch {
     generations: BTreeMap<PolicyName, Generation>,
     /// The policies with a pending version.
     pending: BTreeSet<PolicyName>,
-    /// The table of each recorded protection.
-    protected: Vec<SourceTable>,
+    protected: ProtectedTables,
     answers: BTreeMap<String, (Hash256, Answer)>,
     /// Keys, the oldest first.
     keys: VecDeque<String>,
@@ -131,15 +130,24 @@ impl Watch {
 
     /// Follows the plans that an entry has stopped without naming them, because it protects their sources.
     fn stopped_readers(&mut self, index: u64, entry: &Entry, state: &State, named: &[MigrationId], found: &mut Found) {
-        let protected = || state.protections().all().iter().map(|one| &one.source);
-        if protected().eq(&self.protected) && !matches!(entry, Entry::SourcesFound(_)) {
+        let known = self.protected.count();
+        // The entries of jobs can only move the protections of their own tables.
+        let suspected: Vec<usize> = if named.is_empty() || is_decision(entry) || names_sources(entry) {
+            (0..known).collect()
+        } else {
+            let plans = named.iter().filter_map(|id| state.migration(*id)?.plan.as_ref());
+            let tables = plans.flat_map(|plan| &plan.source).flat_map(|source| &source.tables);
+            tables.flat_map(|table| self.protected.named(&table.dataset)).collect()
+        };
+        if !self.protected.follow(state, suspected) && !matches!(entry, Entry::SourcesFound(_)) {
             return;
         }
-        let are_kept = protected().len() >= self.protected.len();
+        let are_kept = self.protected.count() >= known;
         found.note(SOURCES_PROTECTED, None, ensure(are_kept, || "a protection is gone".to_owned()));
-        self.protected = protected().cloned().collect();
-        for (id, migration) in state.migrations().iter().filter(|(id, _)| named.binary_search(id).is_err()) {
-            let Some(before) = self.known.get(id).filter(|_| migration.review.is_some()) else { continue };
+        for migration in self.protected.changed_migrations(state) {
+            let id = &migration.id;
+            let is_unnamed_reader = migration.review.is_some() && named.binary_search(id).is_err();
+            let Some(before) = self.known.get(id).filter(|_| is_unnamed_reader) else { continue };
             let after = MigrationView::of(migration);
             if **before != after {
                 found.note(SOURCES_PROTECTED, Some(*id), protection::is_only_stopped(before, &after));
@@ -283,7 +291,7 @@ impl Watch {
         for (name, check) in steps() {
             found.note(name, Some(id), check(&step));
         }
-        found.note(SOURCES_PROTECTED, Some(id), protection::source_is_protected(state, migration));
+        found.note(SOURCES_PROTECTED, Some(id), protection::source_is_protected(state, &self.protected, migration));
         self.waiting.moved((index, state), id, before, &after);
         self.known.insert(id, Box::new(after));
     }
@@ -339,7 +347,7 @@ impl Watch {
         self.audited = state.audit().head();
         self.known =
             state.migrations().iter().map(|(id, migration)| (*id, Box::new(MigrationView::of(migration)))).collect();
-        self.protected = state.protections().all().iter().map(|one| one.source.clone()).collect();
+        self.protected = ProtectedTables::of(state);
         self.fleet = fleet_of(state);
         self.waiting = Waiting::default();
         self.pending = state.policies().keys().filter(|name| has_pending_version(state, name)).cloned().collect();
@@ -352,6 +360,10 @@ impl Watch {
 
 fn is_decision(entry: &Entry) -> bool {
     matches!(entry, Entry::Approved { .. } | Entry::Rejected { .. } | Entry::VersionDecided { .. })
+}
+
+fn names_sources(entry: &Entry) -> bool {
+    matches!(entry, Entry::SourcesFound(_) | Entry::MasksInherited(_) | Entry::PolicyApplied { .. })
 }
 
 fn has_pending_version(state: &State, policy: &PolicyName) -> bool {

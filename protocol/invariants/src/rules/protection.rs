@@ -4,12 +4,14 @@ use skein_ledger::protection::{Concealment, HiddenColumn, Protection, SourceTabl
 use skein_ledger::{Migration, Phase, State};
 
 use super::whole::Whole;
+use crate::protected::ProtectedTables;
 use crate::{MigrationView, Verdict, ensure};
 
 pub(crate) const SOURCES_PROTECTED: &str = "sources-protected";
 
 pub(crate) fn all_sources_are_protected(whole: &Whole<'_>) -> Verdict {
-    whole.state.migrations().values().try_for_each(|migration| source_is_protected(whole.state, migration))
+    let protected = ProtectedTables::of(whole.state);
+    whole.state.migrations().values().try_for_each(|migration| source_is_protected(whole.state, &protected, migration))
 }
 
 fn has_mask(columns: &[HiddenColumn]) -> bool {
@@ -22,7 +24,7 @@ fn share_files(one: &SourceTable, other: &SourceTable) -> bool {
 }
 
 /// A running plan has its masks recorded. If another team has masked its source first, that team has approved its rules.
-pub(crate) fn source_is_protected(state: &State, migration: &Migration) -> Verdict {
+pub(crate) fn source_is_protected(state: &State, protected: &ProtectedTables, migration: &Migration) -> Verdict {
     let runs = matches!(migration.step(), Phase::Ready | Phase::Execution | Phase::Validation);
     let source = migration.plan.as_ref().and_then(|plan| plan.source.as_ref()).filter(|_| runs);
     let (Some(source), Some(record)) = (source, state.record_of(migration)) else { return Ok(()) };
@@ -30,14 +32,18 @@ pub(crate) fn source_is_protected(state: &State, migration: &Migration) -> Verdi
         let is_mask = |one: &Protection| {
             share_files(&one.source, table) && one.columns.as_ref().is_some_and(|columns| has_mask(&columns.hidden))
         };
-        let masks = || (0_u32..).zip(state.protections().all()).filter(|(_, one)| is_mask(one));
+        let near = protected.near(table);
+        let masks = || {
+            let candidates = near.iter().filter_map(|number| Some((*number, state.protections().all().get(*number)?)));
+            candidates.filter(|(_, one)| is_mask(one))
+        };
         let protects = has_mask(&source.columns.hidden) && !migration.compares;
         ensure(!protects || masks().any(|(_, one)| one.policy == migration.policy), || {
             format!("it runs with masks for {}, which are not recorded", table.dataset)
         })?;
         let Some((number, first)) = masks().next() else { continue };
         let mut approvals = migration.review.iter().flat_map(|review| &review.approvals);
-        let is_approved = approvals.any(|given| given.protection == number && given.key == source.key);
+        let is_approved = approvals.any(|given| given.protection as usize == number && given.key == source.key);
         ensure(first.team == record.policy.owner || first.policy == migration.policy || is_approved, || {
             format!("it reads {} without an approval of team {}, which masks it", table.dataset, first.team)
         })?;
