@@ -5,7 +5,7 @@ mod revert;
 mod view;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use itertools::Itertools;
@@ -21,6 +21,7 @@ use super::selection::{Selection, SkippedTable};
 use super::tasks::{handover, subject};
 use crate::args::{Choice, CutoverArgs};
 use crate::client::{Client, ids};
+use crate::commands::wait::poll_interval;
 use crate::exit::Exit;
 use crate::input::{confirm, is_dialogue, on_interrupt, require_consent};
 use crate::next_step;
@@ -338,6 +339,7 @@ fn follow(client: &Client, cutover: CutoverView) -> Result<Exit> {
 pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<CutoverView> {
     let skipped = std::mem::take(&mut cutover.skipped);
     let (mut progress, mut told) = (Progress::new(), None);
+    let began = Instant::now();
     let is_stuck = |cutover: &CutoverView| {
         matches!(cutover.step, CutoverStep::Approval | CutoverStep::HandOver | CutoverStep::Revert)
             && cutover.tables.iter().any(|table| table.problem.is_some())
@@ -350,7 +352,8 @@ pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<Cu
         let left = cutover.quiet_until.map(|end| end.saturating_sub(cutover.now).div_ceil(1_000));
         let countdown = left.map(|seconds| format!("{} left of the ", output::seconds(seconds))).unwrap_or_default();
         progress.show(&format!("cut-over {}: {countdown}{}", cutover.number, cutover.summary));
-        std::thread::sleep(INTERVAL);
+        // Each answer describes every table.
+        std::thread::sleep(poll_interval(began, cutover.tables.len() as u32).max(INTERVAL));
         cutover = read(client, cutover.number)?;
     }
     progress.end("");
