@@ -25,6 +25,9 @@ use crate::published::{FollowError, Published};
 use skein_decisions::schedule::timetable::Timetable;
 
 const PAUSE: Duration = Duration::from_secs(1);
+/// The first listing waits this long at most for the other hand-overs of its cut-over. It shares their budget, and costs more
+/// than they do while the writers wait.
+const HAND_OVER_MILLIS: u64 = 60_000;
 
 /// A table's last listing. After a round, the next listing is due at once.
 #[derive(Clone, Copy)]
@@ -71,9 +74,12 @@ impl Listings {
             return;
         }
         let last = self.last.get(&table.id).filter(|last| last.run == table.run);
-        let next_at = last.map_or(0, |last| {
+        let cutover = state.cutover_of(table);
+        let unfinished = cutover.filter(|cutover| cutover.step == CutoverStep::HandOver);
+        let first_at = unfinished.map_or(0, |cutover| cutover.since() + HAND_OVER_MILLIS);
+        let next_at = last.map_or(first_at, |last| {
             let follow = core.policy_of(table, state).and_then(|policy| policy.spec.follow).unwrap_or_default();
-            let quiet = state.cutover_of(table).map_or(0, |cutover| cutover.settings.quiet_millis);
+            let quiet = cutover.map_or(0, |cutover| cutover.settings.quiet_millis);
             let age = last.at_millis.saturating_sub(table.handover().map_or(0, |handover| handover.at_millis));
             last.at_millis + follow.every.millis().min(age.max(quiet))
         });

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use skein_ledger::Phase;
-use skein_testing::scripted::Change;
+use skein_ledger::cutover::CutoverStep;
+use skein_testing::scripted::{Call, Change};
 use tokio::time::sleep;
 
 use super::rounds::ground;
@@ -179,5 +180,27 @@ fn the_console_leads_to_the_copy_and_says_that_a_resume_leaves_the_rows_missing(
         assert!(!page.contains(copy), "{page}");
         // Its probation has ended, so the badge asks for a person.
         assert!(page.contains(r#"badge asks"><span aria-hidden="true">! </span>cut over"#), "{page}");
+    });
+}
+
+#[test]
+fn the_first_listing_of_a_probation_gives_way_to_other_hand_overs_for_a_minute() {
+    simulate(async {
+        let site = Site::with_tables(&["a", "b"], 1, 2).await;
+        site.apply(&policy("  cutover: { quiet: 1s }")).await;
+        site.until_committed().await;
+        let (a, b) = (site.id("a"), site.id("b"));
+        site.post("/v1/cutovers", json!({ "migrations": [a, b] }).to_string()).await;
+        site.until("it is verified", |state| state.cutovers()[&1].step == CutoverStep::Stop).await;
+        let _stalled_tag = site.world.hold(Call::Replace, Some(&table("b")));
+        site.post("/v1/cutovers/1/decision", json!({ "decision": "confirm" }).to_string()).await;
+        site.until("a is handed over", |state| state.migration(a).unwrap().handover().is_some()).await;
+        site.world.change(&table("a"), &Change::AddPartition(vec![100]));
+
+        site.until_phase("a", Phase::Paused).await;
+        let cutover = site.node.read(|state| state.cutovers()[&1].clone());
+        assert_eq!(cutover.step, CutoverStep::HandOver);
+        let waited = site.look("a", |table| table.changed_at) - cutover.since();
+        assert!((60_000..65_000).contains(&waited), "the write was found after {waited} ms");
     });
 }
