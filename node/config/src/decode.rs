@@ -90,7 +90,7 @@ struct NodeSection {
     /// How many batches and validations run at once, from 1 to 1024; by default one for each core. The last batches of a
     /// stage may use as many threads.
     slots: Option<usize>,
-    /// How many steps of tables up to 4 MiB run beside the slots, from 0 to 255. By default it is eight for each core,
+    /// How many batches of tables up to 4 MiB run beside the slots, from 0 to 255. By default it is eight for each core,
     /// or 0 if `slots` is set.
     small_tables: Option<u8>,
     /// The most working memory of a batch, at least 16MiB; by default 256MiB.

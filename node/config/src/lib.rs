@@ -82,7 +82,7 @@ pub struct Config {
     pub data_dir: String,
     /// Batches and final work at once.
     pub slots: usize,
-    /// How many steps of small tables run beside the slots.
+    /// How many batches of small tables run beside the slots. Unless it is 0, their other steps do so too.
     pub small_tables: usize,
     /// How long a job waits for an outage before it fails. Only the node of a single command, such as `skein copy`, has a limit.
     pub outage_patience_millis: Option<u64>,

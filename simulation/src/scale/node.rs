@@ -1,6 +1,6 @@
 //! A node of the model: what it runs, whether it lives.
 
-use skein_decisions::schedule::Running;
+use skein_decisions::schedule::{Agenda, Running};
 use skein_model::ids::{BatchId, MigrationId, NodeId};
 
 use super::work::Job;
@@ -8,6 +8,7 @@ use super::work::Job;
 /// One node.
 pub(super) struct Node {
     pub(super) id: NodeId,
+    pub(super) agenda: Agenda,
     pub(super) running: Running,
     /// When it was killed.
     pub(super) died_at: Option<u64>,
@@ -25,6 +26,7 @@ impl Node {
     pub(super) fn new(index: usize) -> Self {
         Self {
             id: id_of(index),
+            agenda: Agenda::default(),
             running: Running::default(),
             died_at: None,
             recording: false,

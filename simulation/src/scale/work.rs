@@ -80,10 +80,10 @@ impl Model<'_> {
             draining: self.is_draining(index),
             ..Limits::default()
         };
-        let decision = decide(&self.state, &node.running, &limits, self.wall_millis(), |_| true);
         let now = self.now;
         let millis = self.wall_millis();
         let node = &mut self.nodes[index];
+        let decision = decide(&self.state, &mut node.agenda, &node.running, &limits, millis, |_| true);
         node.running.turns = decision.turns;
         if let Some(at) = decision.wake_at {
             let at = now + at.saturating_sub(millis).max(1) * 1000;

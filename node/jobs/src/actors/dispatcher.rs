@@ -11,7 +11,7 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use skein_decisions::fleet;
 use skein_decisions::fleet::load::PeerLoad;
-use skein_decisions::schedule::{self, Decision, Dispatch, Limits, Running};
+use skein_decisions::schedule::{self, Agenda, Decision, Dispatch, Limits, Running};
 use skein_ledger::entry::Fence;
 use skein_ledger::fitness::Fitness;
 use skein_ledger::{Entry, State};
@@ -56,6 +56,7 @@ pub(super) struct DispatcherState {
     pub(super) core: Arc<Core>,
     pub(super) supervisor: ActorRef<SupervisorMessage>,
     pub(super) awake: Arc<AtomicBool>,
+    pub(super) agenda: Agenda,
     pub(super) running: Running,
     pub(super) held: BTreeSet<MigrationId>,
     pub(super) circuit_breakers: CircuitBreakers,
@@ -142,7 +143,7 @@ impl DispatcherState {
                         && !self.core.broken.holds_up(migration.id)
                         && fitness.may_run(self.core.node, migration)
                 };
-                schedule::decide(state, &self.running, &limits, now, ours)
+                schedule::decide(state, &mut self.agenda, &self.running, &limits, now, ours)
             })
         } else {
             Decision { wake_at: Some(now + PROTECTIONS_RETRY_MILLIS), ..Decision::default() }
@@ -188,11 +189,13 @@ impl DispatcherState {
     fn limits(&self) -> Limits {
         let guests = usize::try_from(self.core.fleet.guests.taken()).unwrap_or(usize::MAX);
         let slots = self.core.config.slots;
+        let small_tables = self.core.config.small_tables;
         Limits {
             node: self.core.node,
             // A job that has lent its slot is still counted as busy.
             slots: (slots + self.core.waiting.count()).saturating_sub(guests),
-            small_tables: self.core.config.small_tables,
+            small_tables,
+            small_steps: if small_tables > 0 { self.core.budget.size() } else { 0 },
             preparations: self.core.budget.size(),
             heavy_preparations: slots * schedule::HEAVY_PREPARATIONS_PER_SLOT,
             connections: self.core.config.connection_limits.clone(),

@@ -194,6 +194,7 @@ impl SupervisorState {
             core: self.core.clone(),
             supervisor: self.myself.clone(),
             awake: self.awake.clone(),
+            agenda: Default::default(),
             running,
             held: self.held.keys().copied().collect(),
             circuit_breakers: Default::default(),

@@ -4,8 +4,8 @@
 //! dependencies and teams are a policy's: a policy that may not begin anything now is skipped as a whole.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
 
+use itertools::Itertools;
 use skein_ledger::Queue;
 use skein_ledger::migration::{Migration, Phase};
 use skein_ledger::state::State;
@@ -58,22 +58,5 @@ pub(crate) fn groups(state: &State, owner: NodeId, phase: Phase) -> Vec<Group<'_
 
 /// The migrations of several groups, what goes first coming first.
 pub(crate) fn merged<'a>(groups: &[Group<'a>]) -> impl Iterator<Item = &'a Migration> + use<'a> {
-    let mut queues: Vec<_> = groups.iter().map(Group::in_order).collect();
-    let mut heads: BinaryHeap<Reverse<(Rank, usize)>> = BinaryHeap::new();
-    let mut known: BTreeMap<usize, &'a Migration> = BTreeMap::new();
-    for (number, queue) in queues.iter_mut().enumerate() {
-        if let Some(migration) = queue.next() {
-            heads.push(Reverse((rank(migration), number)));
-            known.insert(number, migration);
-        }
-    }
-    std::iter::from_fn(move || {
-        let Reverse((_, number)) = heads.pop()?;
-        let first = known.remove(&number)?;
-        if let Some(migration) = queues[number].next() {
-            heads.push(Reverse((rank(migration), number)));
-            known.insert(number, migration);
-        }
-        Some(first)
-    })
+    groups.iter().map(Group::in_order).kmerge_by(|one: &&Migration, other: &&Migration| rank(one) < rank(other))
 }

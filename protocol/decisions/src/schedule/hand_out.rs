@@ -99,7 +99,7 @@ impl<'a> Round<'a> {
             taken.begun.extend(record.map(|record| record.policy.source_connection.clone()));
             taken.begun.extend(record.map(|record| record.policy.target_connection.clone()));
         }
-        self.take_place(migration);
+        self.take_room(migration);
         self.decision.turns.batches += 1;
         self.decision.dispatches.push(Dispatch::Batch(migration.id, batch));
     }
@@ -127,7 +127,7 @@ impl<'a> Round<'a> {
     fn first(&mut self, lines: &mut [Line<'a>], usage: &Usage<'_>, taken: &Taken) -> Option<(&'a Migration, BatchId)> {
         let mut best: Option<(Rank, &'a Migration, BatchId)> = None;
         for line in lines {
-            let Some((migration, batch)) = self.peek(line, taken).filter(|(head, _)| self.has_place(head)) else {
+            let Some((migration, batch)) = self.peek(line, taken).filter(|(head, _)| self.has_room(head)) else {
                 continue;
             };
             let begun = line.phase == Phase::Execution || taken.migrations.contains(&migration.id);
@@ -189,7 +189,7 @@ impl<'a> Round<'a> {
             Phase::Execution => line.group.by_age().filter(rests).min_by_key(|one| key(one)),
             _ => line.group.by_age().filter(|one| !line.only_rounds || one.round().is_some()).find(rests),
         });
-        let oldest = oldest.filter(|one| self.has_place(one)).min_by_key(|one| key(one))?;
+        let oldest = oldest.filter(|one| self.has_room(one)).min_by_key(|one| key(one))?;
         let (since, _) = key(oldest);
         turns::is_patient(since, self.now).then(|| batch(oldest).map(|batch| (oldest, batch))).flatten()
     }

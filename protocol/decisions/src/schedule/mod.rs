@@ -6,6 +6,7 @@
 //! those that they name: see `after`. Not here: placement over nodes and stealing (`fleet`).
 
 mod after;
+mod agenda;
 pub(crate) mod backlog;
 mod hand_out;
 mod limits;
@@ -24,6 +25,7 @@ use skein_model::ids::{BatchId, ConnectionName, MigrationId, NodeId};
 use crate::machine::{self, Step};
 pub(crate) use after::Waits;
 pub use after::waits_for;
+pub use agenda::Agenda;
 pub use limits::{BatchLimit, BatchLimits};
 pub use size::{has_heavy_preparation, is_small};
 pub use skein_ledger::state::{cycle, cycle_with};
@@ -43,8 +45,10 @@ pub struct Limits {
     pub node: NodeId,
     /// Batches and final work.
     pub slots: usize,
-    /// Batches and final work of [small](is_small) tables that run beside the slots.
+    /// Batches of [small](is_small) tables that run beside the slots. Each needs a worker process.
     pub small_tables: usize,
+    /// Final work of small tables that runs beside the slots. It mostly waits.
+    pub small_steps: usize,
     /// Preparations that read from one connection.
     pub preparations: usize,
     /// Those of them that may read or hold many bytes.
@@ -116,29 +120,32 @@ pub struct Decision {
 
 /// Decides what a node begins now. `owns` tells which of its migrations it may touch.
 ///
-/// It looks only at the kinds of work for which there is room: whatever ends then asks again. So [`Decision::wake_at`] speaks only of what
-/// was looked at. It costs what is handed out times the number of policies, and not what there is.
+/// It looks only at the kinds of work for which there is room: whatever ends then asks again. It costs what has changed since
+/// `agenda` was last used, and what is handed out times the number of policies, and not what there is.
 pub fn decide(
     state: &State,
+    agenda: &mut Agenda,
     running: &Running,
     limits: &Limits,
     now: u64,
     owns: impl Fn(&Migration) -> bool,
 ) -> Decision {
+    let wake_at = agenda.update(state, limits.node, now);
     let mut round = Round::new(state, running, limits, now, &owns);
+    round.decision.wake_at = wake_at;
     round.count_preparations();
     // What ends a run goes before what begins one, and work on a run before what is left after it.
-    round.finishing(Phase::RollingBack);
-    round.finishing(Phase::Commit);
+    round.work_on(agenda, Phase::RollingBack);
+    round.work_on(agenda, Phase::Commit);
     if limits.draining {
         return round.decision;
     }
-    round.finishing(Phase::Validation);
+    round.work_on(agenda, Phase::Validation);
     round.hand_out_batches();
-    round.work_on_preparations();
+    round.work_on(agenda, Phase::Preparation);
     round.start_preparations();
     for phase in [Phase::Committed, Phase::RolledBack, Phase::Quarantined, Phase::Cancelled, Phase::Compared] {
-        round.finishing(phase);
+        round.work_on(agenda, phase);
     }
     round.decision
 }
@@ -153,8 +160,10 @@ struct Round<'a> {
     free: usize,
     /// Room beyond the slots, for what only asks a catalog.
     beyond: usize,
-    /// Free places for small tables.
+    /// Free places for the batches of small tables.
     beside: usize,
+    /// Free places for their final work.
+    steps_beside: usize,
     /// Preparations that run, by the connection that they read from.
     preparing: BTreeMap<Option<&'a ConnectionName>, prepare::PreparationCount>,
     waits: Waits<'a>,
@@ -169,10 +178,10 @@ impl<'a> Round<'a> {
         now: u64,
         owns: &'a dyn Fn(&Migration) -> bool,
     ) -> Self {
-        let jobs = running.batches.iter().map(|(id, _)| id).chain(&running.finishing);
-        let small = jobs.filter_map(|id| state.migration(*id)).filter(|migration| is_small(state, migration));
-        let small = small.take(limits.small_tables).count();
-        let busy = running.busy() - small;
+        let small = |id: MigrationId| state.migration(id).is_some_and(|migration| is_small(state, migration));
+        let batches = running.batches.iter().filter(|(id, _)| small(*id)).take(limits.small_tables).count();
+        let steps = running.finishing.iter().filter(|id| small(**id)).take(limits.small_steps).count();
+        let busy = running.busy() - batches - steps;
         let beyond = limits.slots * CATALOG_CALLS_PER_SLOT;
         Self {
             state,
@@ -182,7 +191,8 @@ impl<'a> Round<'a> {
             owns,
             free: limits.slots.saturating_sub(busy),
             beyond: (limits.slots + beyond).saturating_sub(busy).min(beyond),
-            beside: limits.small_tables - small,
+            beside: limits.small_tables - batches,
+            steps_beside: limits.small_steps - steps,
             preparing: BTreeMap::new(),
             waits: Waits::new(state),
             decision: Decision { turns: running.turns, ..Decision::default() },
@@ -195,17 +205,25 @@ impl<'a> Round<'a> {
     }
 
     fn fits_beside(&self, migration: &Migration) -> bool {
-        self.beside > 0 && is_small(self.state, migration)
+        let places = if runs_batches(migration) { self.beside } else { self.steps_beside };
+        places > 0 && is_small(self.state, migration)
     }
 
-    /// Whether there is a slot, or a place beside the slots, for a job of the migration.
-    fn has_place(&self, migration: &Migration) -> bool {
-        self.free > 0 || self.fits_beside(migration)
+    /// Whether there is room for the migration's next job.
+    fn has_room(&self, migration: &Migration) -> bool {
+        match migration.step() {
+            Phase::Queued | Phase::Preparation => self.has_room_to_prepare(migration),
+            Phase::RollingBack | Phase::Commit if self.beyond > 0 => true,
+            _ => self.free > 0 || self.fits_beside(migration),
+        }
     }
 
-    fn take_place(&mut self, migration: &Migration) {
-        if self.fits_beside(migration) {
-            self.beside -= 1;
+    fn take_room(&mut self, migration: &Migration) {
+        if migration.step() == Phase::Preparation {
+            self.count(migration);
+        } else if self.fits_beside(migration) {
+            let places = if runs_batches(migration) { &mut self.beside } else { &mut self.steps_beside };
+            *places -= 1;
         } else if self.free > 0 {
             self.free -= 1;
         } else {
@@ -213,22 +231,23 @@ impl<'a> Round<'a> {
         }
     }
 
-    fn finishing(&mut self, phase: Phase) {
-        let (state, owns) = (self.state, self.owns);
-        let asks_catalog = matches!(phase, Phase::RollingBack | Phase::Commit);
-        for migration in state.due_of(self.limits.node, phase).filter(|migration| owns(migration)) {
-            let fits_beyond = asks_catalog && self.beyond > 0;
-            if self.free + self.beside == 0 && !fits_beyond {
+    /// Begins the steps that are due in `phase`, as far as there is room.
+    fn work_on(&mut self, agenda: &Agenda, phase: Phase) {
+        let owns = self.owns;
+        let running = if phase == Phase::Preparation { &self.running.preparing } else { &self.running.finishing };
+        let is_open = |migration: &&Migration| owns(migration) && !running.contains(&migration.id);
+        let mut queues: Vec<_> = agenda.queues(self.state, phase).map(|all| all.filter(is_open).peekable()).collect();
+        loop {
+            queues.retain_mut(|queue| queue.peek().is_some_and(|head| self.has_room(head)));
+            let heads = queues.iter_mut().filter_map(|queue| Some((backlog::rank(queue.peek()?), queue)));
+            let Some(migration) = heads.min_by_key(|(rank, _)| *rank).and_then(|(_, queue)| queue.next()) else {
                 return;
-            }
-            if self.running.finishing.contains(&migration.id) || !(fits_beyond || self.has_place(migration)) {
-                continue;
-            }
+            };
             match machine::next(migration, self.now) {
-                Step::Wait => {}
+                // The clock has jumped back since the step became due.
                 Step::WaitUntil(time) => self.wait(time),
                 step => {
-                    self.take_place(migration);
+                    self.take_room(migration);
                     self.decision.dispatches.push(Dispatch::Work(migration.id, step));
                 }
             }
@@ -239,6 +258,10 @@ impl<'a> Round<'a> {
     fn team(&self, migration: &Migration) -> &'a str {
         self.state.record_of(migration).map_or("", |record| record.policy.owner.as_str())
     }
+}
+
+fn runs_batches(migration: &Migration) -> bool {
+    matches!(migration.step(), Phase::Ready | Phase::Execution)
 }
 
 #[cfg(test)]

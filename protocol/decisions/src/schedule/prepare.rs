@@ -10,7 +10,6 @@ use skein_model::ids::{ConnectionName, MigrationId};
 use super::backlog::{Group, groups};
 use super::size::has_heavy_preparation;
 use super::{Dispatch, Round, turns};
-use crate::machine::{self, Step};
 
 /// The queue of one policy.
 struct Line<'a> {
@@ -40,7 +39,7 @@ impl<'a> Round<'a> {
         self.state.record_of(migration).map(|record| &record.policy.source_connection)
     }
 
-    fn count(&mut self, migration: &Migration) {
+    pub(super) fn count(&mut self, migration: &Migration) {
         let source = self.source(migration);
         let count = self.preparing.entry(source).or_default();
         count.all += 1;
@@ -48,25 +47,10 @@ impl<'a> Round<'a> {
     }
 
     /// Whether the migration's source has room for its preparation.
-    fn has_room(&self, migration: &Migration) -> bool {
+    pub(super) fn has_room_to_prepare(&self, migration: &Migration) -> bool {
         let count = self.preparing.get(&self.source(migration)).copied().unwrap_or_default();
         count.all < self.limits.preparations
             && (count.heavy < self.limits.heavy_preparations || !has_heavy_preparation(migration))
-    }
-
-    /// Preparations that were recorded as begun and do not run.
-    pub(super) fn work_on_preparations(&mut self) {
-        let (state, owns) = (self.state, self.owns);
-        for migration in state.due_of(self.limits.node, Phase::Preparation).filter(|migration| owns(migration)) {
-            match machine::next(migration, self.now) {
-                Step::WaitUntil(time) => self.wait(time),
-                step if self.has_room(migration) && !self.running.preparing.contains(&migration.id) => {
-                    self.count(migration);
-                    self.decision.dispatches.push(Dispatch::Work(migration.id, step));
-                }
-                _ => {}
-            }
-        }
     }
 
     pub(super) fn start_preparations(&mut self) {

@@ -3,6 +3,7 @@ use skein_ledger::scenario::{NODE, Scenario, batch_id};
 
 use super::*;
 
+mod agenda;
 mod limits;
 mod order;
 mod small;
@@ -15,6 +16,11 @@ fn slots(slots: usize) -> Limits {
         heavy_preparations: HEAVY_PREPARATIONS_PER_SLOT * slots,
         ..Limits::default()
     }
+}
+
+/// The first decision of a node.
+fn decide(state: &State, running: &Running, limits: &Limits, now: u64, owns: impl Fn(&Migration) -> bool) -> Decision {
+    super::decide(state, &mut Agenda::default(), running, limits, now, owns)
 }
 
 /// With two slots, at a time at which nothing has waited for long.

@@ -5,7 +5,7 @@ use skein_ledger::scenario::Doctor;
 
 use super::*;
 
-fn make_large(scenario: &mut Scenario, id: MigrationId) {
+pub(super) fn make_large(scenario: &mut Scenario, id: MigrationId) {
     let migration = scenario.state.doctor().migrations.get_mut(&id).unwrap();
     migration.plan.as_mut().unwrap().bytes = 1 << 30;
 }
@@ -56,4 +56,19 @@ fn small_batches_begin_while_large_ones_hold_all_slots_and_large_ones_stay_in_th
     assert_eq!(begun(&all[..2]), all[2..]);
     assert_eq!(begun(&all[2..]), all[..2]);
     assert_eq!(begun(&all), []);
+}
+
+#[test]
+fn validations_of_small_tables_take_no_place_from_their_batches() {
+    let mut scenario = Scenario::default();
+    let ids = scenario.policy("p", &["a", "b", "c", "d", "copies"], |_| ());
+    ids[..4].iter().for_each(|id| scenario.plan(*id, 0, 1));
+    scenario.plan(ids[4], 9, 1);
+    let limits = Limits { small_tables: 2, small_steps: 4, ..slots(1) };
+    let begun = |running: &Running| {
+        let decision = decide(&scenario.state, running, &limits, 0, |_| true);
+        (decision.dispatches.len(), batches(&decision).len())
+    };
+    assert_eq!(begun(&Running::default()), (7, 3));
+    assert_eq!(begun(&Running { finishing: ids[..4].to_vec(), ..Running::default() }), (3, 3));
 }
