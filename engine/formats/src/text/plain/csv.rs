@@ -155,7 +155,12 @@ impl CsvRows {
         account: &mut TextAccount,
     ) -> Result<Option<Vec<String>>, TextError> {
         let count = self.next_block(text, BlockLimits { rows: 1, bytes: usize::MAX }, account)?;
-        Ok(count.map(|_| self.texts(0).take(self.columns()).map(str::to_owned).collect()))
+        Ok(count.map(|_| self.owned_texts(0)))
+    }
+
+    /// The fields of one row of the block, without the empty one behind a separator at its end.
+    pub(super) fn owned_texts(&self, row: usize) -> Vec<String> {
+        self.texts(row).take(self.columns()).map(str::to_owned).collect()
     }
 
     /// The number of the first line of each row of the block.

@@ -71,7 +71,7 @@ impl<'a> TableBelow<'a> {
         let mut table = Self { settings, cuts: Vec::new(), rows: Vec::new() };
         let score = |rows: &[Vec<String>]| rows.first().map(|first| (first.len() > 1, rows.len(), first.len()));
         for separator in named.map_or(SEPARATORS.to_vec(), |separator| vec![separator]) {
-            let rows = sample(text, separator, Quoting::STANDARD);
+            let rows: Vec<_> = sample(text, separator, Quoting::STANDARD).collect();
             table.cuts.extend(rows.first().filter(|first| first.len() > 1).map(|first| (separator, first.clone())));
             if score(&rows) > score(&table.rows) {
                 table.rows = rows;
@@ -117,7 +117,7 @@ impl<'a> TableBelow<'a> {
         let mut is_cut = false;
         for (separator, first) in &self.cuts {
             // A quote that this line does not close may belong to a value with a line break.
-            let Some(fields) = sample(line, *separator, Quoting::STANDARD).pop() else { return Some(is_remark(line)) };
+            let Some(fields) = sample(line, *separator, Quoting::STANDARD).last() else { return Some(is_remark(line)) };
             is_cut |= fields.len() > 1;
             let lacks_last_separator = fields.len() + 1 == first.len() && first[fields.len()].is_empty();
             if fields.len() == first.len() || lacks_last_separator && !is_remark(line) {

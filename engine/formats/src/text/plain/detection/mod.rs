@@ -171,7 +171,7 @@ fn dialect(body: &str, separator: Option<char>, settings: &PlainSettings) -> Res
         Some(is_set) => is_set,
         // Spreadsheets take semicolons where the comma is the decimal mark.
         None if separator == b';' => {
-            let rows = sample(body, separator, quoting);
+            let rows: Vec<_> = sample(body, separator, quoting).collect();
             let has_fractions = |mark| {
                 let mut numerals = rows.iter().flatten().filter_map(|field| Numeral::parse(field, mark));
                 numerals.any(|numeral| !matches!(numeral.fraction.len(), 0 | 3))
@@ -220,20 +220,20 @@ fn rows_end_with_separator(body: &str, dialect: &CsvDialect) -> bool {
 }
 
 /// The first rows, as far as they are well-formed and of one width.
-fn sample(body: &str, separator: u8, quoting: Quoting) -> Vec<Vec<String>> {
+fn sample(body: &str, separator: u8, quoting: Quoting) -> impl Iterator<Item = Vec<String>> + use<> {
     sample_in(body, &CsvDialect { quoting, ..CsvDialect::separated_by(separator) })
 }
 
-fn sample_in(body: &str, dialect: &CsvDialect) -> Vec<Vec<String>> {
+/// Rows are read in blocks, and only on demand: a table can have thousands of files, each of which is tried in several dialects.
+fn sample_in(body: &str, dialect: &CsvDialect) -> impl Iterator<Item = Vec<String>> + use<> {
     let mut text = DecodedText::of(body);
     let mut rows = CsvRows::new(dialect);
-    let mut all = Vec::new();
-    while all.len() < SAMPLED_ROWS
-        && let Ok(Some(row)) = rows.next_row(&mut text, &mut TextAccount::default())
-    {
-        all.push(row);
-    }
-    all
+    let next_block = move || {
+        let limits = BlockLimits { rows: SAMPLED_ROWS, bytes: usize::MAX };
+        let count = rows.next_block(&mut text, limits, &mut TextAccount::default()).ok()??;
+        Some((0..count).map(|row| rows.owned_texts(row)).collect::<Vec<_>>())
+    };
+    std::iter::from_fn(next_block).flatten().take(SAMPLED_ROWS)
 }
 
 /// Whether the first row of the CSV file that begins with `head` may be one of its rows, because nothing shows that it has names.
@@ -245,7 +245,7 @@ pub(super) fn has_header_like_rows(head: &[u8], format: &PlainFormat) -> Result<
     let Some(dialect) = format.csv.as_ref().filter(|dialect| dialect.header) else { return Ok(false) };
     let text = encoding(&format.encoding)?.decode(head).0;
     let body: String = text.split_inclusive('\n').skip(format.skip_lines as usize).collect();
-    let rows = sample_in(&body, dialect);
+    let rows: Vec<_> = sample_in(&body, dialect).collect();
     let [header, rows @ ..] = rows.as_slice() else { return Ok(false) };
     let mut has_name = false;
     let mut unlike_columns = 0;
@@ -254,9 +254,10 @@ pub(super) fn has_header_like_rows(head: &[u8], format: &PlainFormat) -> Result<
         if form.is_address {
             return Ok(true);
         }
-        let mut values = rows.iter().filter_map(|row| row.get(position)).filter(|value| !value.is_empty()).peekable();
-        let has_identifiers = values.clone().any(|value| FieldForm::of(value).is_identifier);
-        let is_unlike = !name.is_empty() && values.peek().is_some() && values.all(|value| FieldForm::of(value) != form);
+        let values = rows.iter().filter_map(|row| row.get(position)).filter(|value| !value.is_empty());
+        let forms: Vec<_> = values.map(|value| FieldForm::of(value)).collect();
+        let has_identifiers = forms.iter().any(|form| form.is_identifier);
+        let is_unlike = !name.is_empty() && !forms.is_empty() && !forms.contains(&form);
         unlike_columns += usize::from(is_unlike);
         has_name |= is_common_name(name) || is_unlike && form.is_identifier && !has_identifiers;
     }
@@ -307,7 +308,7 @@ fn likely_quoting(body: &str, separator: u8, quotings: &[Quoting]) -> Quoting {
         return usual;
     }
     // The last row of `body` may be incomplete, so one further row proves nothing.
-    let reads_on = sample(body, separator, escaping).len() > sample(body, separator, usual).len() + 1;
+    let reads_on = sample(body, separator, escaping).count() > sample(body, separator, usual).count() + 1;
     if reads_on { escaping } else { usual }
 }
 
@@ -316,17 +317,19 @@ fn likely_separator(body: &str, quotings: &[Quoting]) -> Result<u8, TextError> {
     let mut scores = Vec::new();
     for separator in SEPARATORS {
         // Only a first row that the usual quoting cannot parse is cut by another one.
-        let usual = sample(body, separator, quotings[0]);
-        let width = usual.first().map(Vec::len);
-        if width == Some(1) {
-            continue;
+        let width = sample(body, separator, quotings[0]).next().map(|row| row.len());
+        let mut best = None;
+        for quoting in quotings {
+            let mut rows = sample(body, separator, *quoting);
+            let fields = rows.next().map_or(0, |row| row.len());
+            if fields > 1 && width.is_none_or(|width| width == fields) {
+                best = best.max(Some((1 + rows.count(), fields)));
+            }
+            if width.is_some_and(|width| width == 1 || best == Some((SAMPLED_ROWS, width))) {
+                break;
+            }
         }
-        let others = quotings[1..].iter().filter(|_| usual.len() < SAMPLED_ROWS);
-        let samples = others.map(|quoting| sample(body, separator, *quoting));
-        let mut scored: Vec<_> = samples.filter_map(|rows| Some((rows.len(), rows.first()?.len()))).collect();
-        scored.extend(width.map(|width| (usual.len(), width)));
-        scored.retain(|(_, fields)| *fields > 1 && width.is_none_or(|width| width == *fields));
-        scores.extend(scored.into_iter().max().map(|score| (score, separator)));
+        scores.extend(best.map(|score| (score, separator)));
     }
     scores.sort_unstable();
     match scores[..] {
@@ -344,5 +347,20 @@ fn likely_separator(body: &str, quotings: &[Quoting]) -> Result<u8, TextError> {
             };
             Ok(SEPARATORS.into_iter().find(is_common).unwrap_or(b','))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sample_spans_blocks_and_ends_before_the_first_faulty_row() {
+        let row = format!("1,{}\n", "x".repeat(1_000));
+        let sampled = |body: String| sample(&body, b',', Quoting::STANDARD).count();
+        assert_eq!(sampled(row.repeat(SAMPLED_ROWS + 9)), SAMPLED_ROWS);
+        assert_eq!(sampled(format!("{}\n{row}", row.repeat(40))), 41);
+        assert_eq!(sampled(format!("{}1,2,3\n{row}", row.repeat(40))), 40);
+        assert_eq!(sampled(format!("{}1,\"2\"3\n{row}", row.repeat(40))), 40);
     }
 }
