@@ -32,8 +32,10 @@ pub fn tails(
     progress: &ReadProgress,
 ) -> Vec<Result<Tail, DecodeFailure>> {
     match format {
-        SelfDescribing::Parquet => beside_each_other(places, paths, progress, parquet::tail),
-        SelfDescribing::Orc => beside_each_other(places, paths, progress, orc::tail),
+        SelfDescribing::Parquet => {
+            beside_each_other(places, paths, progress, |_, file, shapes| parquet::tail(file, shapes))
+        }
+        SelfDescribing::Orc => beside_each_other(places, paths, progress, |_, file, shapes| orc::tail(file, shapes)),
         SelfDescribing::Avro => {
             let length = |index: usize| lengths.get(index).copied();
             read_each(places, paths, length, progress, |_, file, shapes| avro::tail(file, shapes))
@@ -59,18 +61,8 @@ impl IcebergTails {
     }
 }
 
-/// What `read` makes of each file at `paths`, in their order. Each thread keeps an `S` between its files.
+/// The results of `read` for each file at `paths` and its position, in their order. Each thread keeps an `S` between its files.
 pub fn beside_each_other<S: Default, T: Send>(
-    places: &Places,
-    paths: &[&Path],
-    progress: &ReadProgress,
-    read: impl Fn(Opened, &mut S) -> Result<T, DecodeFailure> + Sync,
-) -> Vec<Result<T, DecodeFailure>> {
-    beside_each_other_numbered(places, paths, progress, |_, file, kept| read(file, kept))
-}
-
-/// The same for a `read` that needs the file's position in `paths`.
-pub fn beside_each_other_numbered<S: Default, T: Send>(
     places: &Places,
     paths: &[&Path],
     progress: &ReadProgress,

@@ -14,7 +14,7 @@ use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::parquet::by_id;
 use skein_engine_formats::schema::decoding::{DecodeFailure, conflict};
 use skein_engine_formats::schema::partitions::constant;
-use skein_engine_formats::tails::beside_each_other_numbered;
+use skein_engine_formats::tails::beside_each_other;
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_storage::files::Opened;
 use skein_engine_storage::places::Places;
@@ -105,7 +105,7 @@ pub(super) fn replace_differing(
         return;
     }
     let paths: Vec<&Path> = copies.iter().map(|copy| copy.path.as_path()).collect();
-    let counts = beside_each_other_numbered(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
+    let counts = beside_each_other(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
         differing(table, &copies[index], opened)
     });
     for (copy, count) in copies.iter().zip(counts) {

@@ -7,7 +7,7 @@ use arrow::array::Scalar;
 use arrow::compute::kernels::cmp::distinct;
 use skein_engine_formats::schema::decoding::{DecodeFailure, conflict};
 use skein_engine_formats::schema::partitions::constant;
-use skein_engine_formats::tails::beside_each_other_numbered;
+use skein_engine_formats::tails::beside_each_other;
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_storage::files::Opened;
 use skein_model::note::ColumnNote;
@@ -49,11 +49,10 @@ impl Inspector<'_> {
                 let files: Vec<SourceFile> = holders.iter().map(|(position, _)| seen.files.at(*position)).collect();
                 let paths: Vec<PathBuf> = files.iter().map(|file| listing.files.place(file)).collect();
                 let paths: Vec<&Path> = paths.iter().map(PathBuf::as_path).collect();
-                let counts =
-                    beside_each_other_numbered(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
-                        let (position, column) = &holders[index];
-                        differing(opened, formats.get(position).unwrap_or(&format), &files[index], column, level)
-                    });
+                let counts = beside_each_other(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
+                    let (position, column) = &holders[index];
+                    differing(opened, formats.get(position).unwrap_or(&format), &files[index], column, level)
+                });
                 for (index, count) in counts.into_iter().enumerate() {
                     let file = &files[index];
                     match count {

@@ -142,7 +142,7 @@ impl Inspector<'_> {
         let places = self.roots.places();
         for files in listing.files.chunks(FILES_AT_ONCE) {
             let paths: Vec<&Path> = files.iter().map(|found| found.path.as_path()).collect();
-            let opened = beside_each_other(places, &paths, findings.progress(), |file, (): &mut ()| {
+            let opened = beside_each_other(places, &paths, findings.progress(), |_, file, (): &mut ()| {
                 RecordReader::open(&file, container, &[], format).map(drop)
             });
             for (found, opened) in files.iter().zip(opened) {

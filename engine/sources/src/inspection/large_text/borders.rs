@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use skein_engine_formats::schema::decoding::DecodeFailure;
-use skein_engine_formats::tails::beside_each_other_numbered;
+use skein_engine_formats::tails::beside_each_other;
 use skein_engine_formats::text::is_seekable;
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_storage::files::Opened;
@@ -44,7 +44,7 @@ impl Inspector<'_> {
         let paths: Vec<PathBuf> = large.iter().map(|(_, file)| place_of(&seen.location, &file.path)).collect();
         let paths: Vec<&Path> = paths.iter().map(PathBuf::as_path).collect();
         let places = self.roots.places();
-        let answers = beside_each_other_numbered(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
+        let answers = beside_each_other(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
             let (format, file) = &large[index];
             can_be_split(&opened, format, file, &columns)
         });
