@@ -78,6 +78,9 @@ def copy_wide_row_group(scene: Scene, table: str, memory: str, most_requests: in
     require_between("reads of each source byte", traffic.of(below="old").read() / old_bytes, 0.99, 1.1, traffic)
     require_between("writes of each new byte", traffic.written() / new_bytes, 1, 1.1, traffic)
     require_between("reads of each new byte", traffic.of(below="new").read() / new_bytes, 1, 1.1, traffic)
+    # The plan, the first batch and the validation each check that the folder is unused.
+    listings = [entry for entry in traffic.of("LIST", below="new") if f"/db/{table}/" in entry.detail]
+    require_between("listings of the table's folder", len(listings), 3, 3, traffic)
     require_between("requests", len(traffic), 1, most_requests, traffic)
 
 

@@ -3,7 +3,7 @@
 //! The job's downloads are shared by all of its calls that read a lake. Only a download adds to them, so a file that Skein wrote is
 //! read back from the store. Sources never use them, because a job reads its source again to notice changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock, Mutex};
 
 use bytes::Bytes;
@@ -35,15 +35,19 @@ pub(super) struct KeptFiles {
     budgets: Vec<Arc<Budget>>,
     /// By their [published](Files::published) locations, because Azure has several spellings for one file.
     files: Mutex<BTreeMap<String, (Opened, Vec<Reservation>)>>,
+    /// The folders in which the job has found no table of any kind.
+    unused_folders: Mutex<BTreeSet<String>>,
 }
 
 impl KeptFiles {
+    fn new(keeps: Keeps, budgets: Vec<Arc<Budget>>) -> Self {
+        Self { keeps, budgets, files: Mutex::default(), unused_folders: Mutex::default() }
+    }
+
     /// The downloads of the current job, if there is one.
     pub(super) fn of_job() -> Option<Arc<Self>> {
-        ActivityGauge::current_downloads(|| Self {
-            keeps: Keeps::SmallDownloads,
-            budgets: vec![Budget::new(JOB_BYTES), Arc::clone(&ALL_JOBS)],
-            files: Mutex::default(),
+        ActivityGauge::current_downloads(|| {
+            Self::new(Keeps::SmallDownloads, vec![Budget::new(JOB_BYTES), Arc::clone(&ALL_JOBS)])
         })
     }
 
@@ -73,6 +77,19 @@ impl KeptFiles {
     }
 }
 
+/// Notes that the current job has found no table of any kind in a folder, so that it need not list that folder again.
+pub fn note_unused_folder(location: &str) {
+    if let Some(job) = KeptFiles::of_job() {
+        lock(&job.unused_folders).insert(location.to_owned());
+    }
+}
+
+/// Whether the current job has [noted](note_unused_folder) that folder.
+#[must_use]
+pub fn was_folder_unused(location: &str) -> bool {
+    KeptFiles::of_job().is_some_and(|job| lock(&job.unused_folders).contains(location))
+}
+
 impl Files {
     /// The same files for reading a lake: a file that came whole in one request is not downloaded again in the current job.
     /// [`Files::stat_object`] and listings still ask the store.
@@ -100,7 +117,7 @@ impl Files {
     }
 
     fn keeping(&self, keeps: Keeps, most_bytes: u64) -> Self {
-        let kept = KeptFiles { keeps, budgets: vec![Budget::new(most_bytes)], files: Mutex::default() };
+        let kept = KeptFiles::new(keeps, vec![Budget::new(most_bytes)]);
         Self { kept: Some(Arc::new(kept)), ..self.clone() }
     }
 

@@ -53,6 +53,7 @@ pub use connector::NAMELESS_FOLDER;
 pub use deletion::{DRAFT_SUFFIX, Unpublished, metadata_try};
 pub use environment::{CredentialsFault, check_credentials, glue_identity, identity, store_address};
 pub use hdfs::{Hdfs, unfinished_name};
+pub use memory::{note_unused_folder, was_folder_unused};
 pub use objects::{Encryption, EncryptionSource, ObjectStores, google_tokens};
 pub use reading::{Cursor, Opened, WantedFile, chunk_range};
 pub use stat::{BelowFolder, FolderFilter, FolderVisitor, Stat};
@@ -88,15 +89,6 @@ pub struct Files {
     created: Option<Arc<Mutex<Vec<String>>>>,
     reads_whole_files: bool,
     throttle: Option<Arc<Throttle>>,
-}
-
-/// What lies in a folder of staged files.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Listed {
-    /// Its name in the folder.
-    pub name: String,
-    /// Length in bytes.
-    pub bytes: u64,
 }
 
 /// What lies directly in a folder of a store.
@@ -187,12 +179,6 @@ impl Files {
         created.iter().try_for_each(|location| self.delete(location, Unpublished::StagedFile(migration)))
     }
 
-    /// How often a file or a folder was forced to the disk.
-    #[must_use]
-    pub fn fsyncs(&self) -> u64 {
-        self.fsyncs.load(Ordering::Relaxed)
-    }
-
     /// The credentials that a catalog gives out for the table at `location`, for another process of this node; none if the node has
     /// its own.
     ///
@@ -279,7 +265,7 @@ impl Files {
     /// # Errors
     /// As [`Files::open`].
     pub fn read(&self, location: &str) -> io::Result<Vec<u8>> {
-        if is_hdfs(location) || self.kept(location).is_some() {
+        if is_hdfs(location) || self.kept(location).is_some() || (is_object(location) && self.has_stated_files()) {
             let file = self.open(location)?;
             return file.range(0..file.length()).map(Vec::from);
         }
@@ -308,19 +294,10 @@ impl Files {
         self.open(location)?.hash()
     }
 
-    /// The objects directly in the folder `location` of a store.
-    ///
-    /// # Errors
-    /// When it is no location in a store, or the store refuses.
-    pub fn list_objects(&self, location: &str) -> io::Result<Vec<Listed>> {
-        let objects = self.list_folder(location)?.objects.into_iter();
-        Ok(objects.map(|(name, stat)| Listed { name, bytes: stat.bytes }).collect())
-    }
-
     /// Whether a store has a folder at `location`. In an object store a folder exists while something is in it.
     ///
     /// # Errors
-    /// As [`Files::list_objects`].
+    /// As [`Files::list_folder`].
     pub fn has_folder(&self, location: &str) -> io::Result<bool> {
         if is_hdfs(location) { self.hdfs.is_folder(location) } else { Ok(!self.list_below(location, 1)?.is_empty()) }
     }
@@ -328,7 +305,7 @@ impl Files {
     /// What lies directly in the folder `location` of a store.
     ///
     /// # Errors
-    /// As [`Files::list_objects`].
+    /// When it is no location in a store, or the store refuses.
     pub fn list_folder(&self, location: &str) -> io::Result<ListedFolder> {
         if is_hdfs(location) {
             return self.hdfs.list_folder(location);
@@ -344,7 +321,7 @@ impl Files {
     /// HDFS also has empty folders, whose paths end with `/`.
     ///
     /// # Errors
-    /// As [`Files::list_objects`].
+    /// As [`Files::list_folder`].
     pub fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
         if is_hdfs(location) || most > LISTED_SERIALLY {
             let mut found = Vec::new();

@@ -4,6 +4,12 @@ fn files() -> Files {
     Files::new(Arc::default())
 }
 
+impl Files {
+    fn fsyncs(&self) -> u64 {
+        self.fsyncs.load(Ordering::Relaxed)
+    }
+}
+
 fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }

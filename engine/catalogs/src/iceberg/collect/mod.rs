@@ -11,7 +11,7 @@ use std::path::{Component, Path};
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, openat, statat};
 use rustix::io::Errno;
 use skein_engine_storage::failure::{self, OrFailure};
-use skein_engine_storage::files::{Files, Listed, Unpublished, try_side_by_side, unfinished_name};
+use skein_engine_storage::files::{Files, Unpublished, try_side_by_side, unfinished_name};
 use skein_model::connection::is_object;
 use skein_model::data_plane::{CollectRequest, Collected, Failure};
 use skein_model::ids::{MigrationId, Run};
@@ -21,6 +21,12 @@ use super::names::{DATA_FOLDER, Handout, parse_staged_name, run_folder, table_pl
 
 #[cfg(test)]
 mod tests;
+
+/// A file in a run's folder.
+struct Listed {
+    name: String,
+    bytes: u64,
+}
 
 /// Removes what the request allows. `warehouse` is the target connection's folder, which must contain the table.
 /// `referenced` returns the files that tables list, or `None` if they are unknown.
@@ -107,8 +113,9 @@ fn run_files(
     let folder = run_folder(place, migration, run)?;
     let failed = |error: io::Error| failure::of_io("removing staged files", &folder, &error);
     if is_object(&folder) {
-        let all = files.list_objects(&folder).map_err(failed)?;
-        return Ok(all.into_iter().filter(|file| wanted(&file.name)).collect());
+        let objects = files.list_folder(&folder).map_err(failed)?.objects.into_iter();
+        let all = objects.map(|(name, stat)| Listed { name, bytes: stat.bytes });
+        return Ok(all.filter(|file| wanted(&file.name)).collect());
     }
     let opened = open_folder(Path::new(place), &[DATA_FOLDER, &migration.to_string(), &run.to_string()]);
     match opened.map_err(|errno| failed(errno.into()))? {

@@ -11,7 +11,7 @@
 use std::io::{self, ErrorKind};
 
 use skein_engine_storage::failure::{OrFailure, of_io};
-use skein_engine_storage::files::{DRAFT_SUFFIX, Files, Unpublished, path_of};
+use skein_engine_storage::files::{DRAFT_SUFFIX, Files, Unpublished, note_unused_folder, path_of, was_folder_unused};
 use skein_model::connection::{is_metadata_file, is_object};
 use skein_model::data_plane::{Failure, FolderContents};
 use uuid::Uuid;
@@ -119,6 +119,10 @@ pub(super) enum Version {
 /// The version for the metadata file of `names`. If the store does not allow listing the folder, this marks the folder as
 /// [taken](TAKEN) and returns `None`.
 pub(super) fn next_version(files: &Files, names: &MetadataNames) -> Result<Option<Version>, Failure> {
+    // A draft is revealed only after its intent is recorded, so every one that must be outnumbered is older than this job.
+    if was_folder_unused(names.place()) {
+        return Ok(Some(Version::Free(0)));
+    }
     let folder = format!("{}/{METADATA_FOLDER}", names.place());
     let listed = match names_in(files, &folder) {
         Ok(listed) => listed,
@@ -145,21 +149,23 @@ pub(super) fn next_version(files: &Files, names: &MetadataNames) -> Result<Optio
 
 pub(super) fn names_in(files: &Files, folder: &str) -> io::Result<Vec<String>> {
     if is_object(folder) {
-        return Ok(files.list_objects(folder)?.into_iter().map(|object| object.name).collect());
+        return Ok(files.list_folder(folder)?.objects.into_iter().map(|(name, _)| name).collect());
     }
     let path = path_of(folder).map_err(|error| io::Error::new(ErrorKind::InvalidInput, error.to_string()))?;
     std::fs::read_dir(path)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
 }
 
-/// Searches `location` for the data of another table, of Iceberg or of another kind.
+/// Searches `location` for the data of another table, of Iceberg or of another kind. A job lists an unused folder only once.
 ///
 /// # Errors
 /// When the store fails. Skein needs no right to list a target, so a denied listing is no error.
 pub fn folder_contents(files: &Files, location: &str) -> Result<FolderContents, Failure> {
+    if was_folder_unused(location) {
+        return Ok(FolderContents::Free);
+    }
     match search_folder(files, location) {
-        Ok(FolderEntries::Foreign(name)) => Ok(FolderContents::Foreign(name)),
-        Ok(FolderEntries::Metadata) if has_table(files, location)? => Ok(FolderContents::Table),
-        Ok(FolderEntries::Metadata | FolderEntries::Neither) => Ok(FolderContents::Free),
+        Ok(FolderContents::Table) if !has_table(files, location)? => Ok(FolderContents::Free),
+        Ok(found) => Ok(found),
         // The first write says what is wrong with a path that cannot be a folder.
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(FolderContents::Free)
@@ -189,19 +195,12 @@ fn has_table(files: &Files, location: &str) -> Result<bool, Failure> {
     Ok(false)
 }
 
-enum FolderEntries {
-    /// This entry has the data of another kind of table.
-    Foreign(String),
-    /// It has no such entry, but a folder for Iceberg's metadata.
-    Metadata,
-    Neither,
-}
-
-fn search_folder(files: &Files, location: &str) -> io::Result<FolderEntries> {
+/// The contents by the names of the entries alone: any folder for Iceberg's metadata counts as a table.
+fn search_folder(files: &Files, location: &str) -> io::Result<FolderContents> {
     let mut names = if is_object(location) {
         let listed = files.list_folder(location)?;
         if let Some((name, _)) = listed.objects.into_iter().find(|(name, stat)| is_foreign(name) && stat.bytes > 0) {
-            return Ok(FolderEntries::Foreign(name));
+            return Ok(FolderContents::Foreign(name));
         }
         listed.folders
     } else {
@@ -212,10 +211,14 @@ fn search_folder(files: &Files, location: &str) -> io::Result<FolderEntries> {
     names.sort_unstable();
     for name in names {
         if has_bytes(files, &format!("{location}/{name}"))? {
-            return Ok(FolderEntries::Foreign(name));
+            return Ok(FolderContents::Foreign(name));
         }
     }
-    Ok(if has_metadata { FolderEntries::Metadata } else { FolderEntries::Neither })
+    if has_metadata {
+        return Ok(FolderContents::Table);
+    }
+    note_unused_folder(location);
+    Ok(FolderContents::Free)
 }
 
 /// Whether a file, or any file below a folder, is not empty. A dropped table can leave empty folders and their markers behind.

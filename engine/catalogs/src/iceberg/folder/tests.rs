@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::data_plane::{StageRequest, TombstoneRequest};
 use skein_model::ids::{Attempt, Epoch, Run, TableUuid};
 use skein_model::plan::Plan;
@@ -134,4 +135,36 @@ fn a_folder_is_free_unless_it_has_a_table_of_any_kind() {
     assert_eq!(foreign(), FolderContents::Foreign("_day=1".to_owned()));
     std::fs::write(folder.join("000000_0"), "row").unwrap();
     assert_eq!(foreign(), FolderContents::Foreign("000000_0".to_owned()));
+}
+
+#[test]
+fn a_job_lists_an_unused_folder_once_and_the_next_job_lists_it_again() {
+    let lake = Lake::new();
+    let location = &lake.plan.target.location;
+    let folder = path_of(location).unwrap();
+    let contents = || folder_contents(&lake.files, location).unwrap();
+    std::fs::create_dir_all(&folder).unwrap();
+    ActivityGauge::for_job().within(|| {
+        assert_eq!(contents(), FolderContents::Free);
+        std::fs::write(folder.join("000000_0"), "row").unwrap();
+        assert_eq!(contents(), FolderContents::Free);
+    });
+    assert_eq!(ActivityGauge::for_job().within(contents), FolderContents::Foreign("000000_0".to_owned()));
+}
+
+#[test]
+fn a_job_that_finds_its_folder_free_still_outnumbers_a_cover() {
+    let lake = Lake::new();
+    let validate = |run| {
+        ActivityGauge::for_job().within(|| {
+            assert_eq!(folder_contents(&lake.files, &lake.plan.target.location).unwrap(), FolderContents::Free);
+            lake.stage(run)
+        })
+    };
+    std::fs::create_dir_all(path_of(&lake.plan.target.location).unwrap()).unwrap();
+    lake.reveal(&validate(1));
+    assert_eq!(lake.rows(), Some(1));
+    lake.cover(1, 1);
+    lake.reveal(&validate(2));
+    assert_eq!(lake.rows(), Some(2));
 }

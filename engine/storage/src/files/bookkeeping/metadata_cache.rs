@@ -115,12 +115,7 @@ impl Files {
             return Ok(content.to_vec());
         }
         self.forget_download(location);
-        let content: Vec<u8> = if self.has_stated_files() && is_object(location) {
-            let file = self.open(location)?;
-            file.range(0..file.length())?.into()
-        } else {
-            self.read(location)?
-        };
+        let content = self.read(location)?;
         if is_cacheable(location) {
             let shared = Bytes::copy_from_slice(&content);
             self.metadata_cache().insert(location, shared.clone());
