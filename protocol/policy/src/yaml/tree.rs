@@ -237,8 +237,19 @@ fn within(text: &str, at: Position) -> Position {
 
 /// A list or mapping that is not yet closed.
 enum Open {
-    List { anchor: usize, at: Position, items: Vec<Node> },
-    Map { anchor: usize, at: Position, entries: Vec<Entry>, key: Option<(String, Position)> },
+    List {
+        anchor: usize,
+        at: Position,
+        items: Vec<Node>,
+    },
+    /// `lines` finds a repeated key without a search: the `tablePaths` of a configuration have a key for each table.
+    Map {
+        anchor: usize,
+        at: Position,
+        entries: Vec<Entry>,
+        lines: HashMap<String, u32>,
+        key: Option<(String, Position)>,
+    },
 }
 
 struct Builder<'e> {
@@ -296,7 +307,7 @@ impl Builder<'_> {
             }
             Event::MappingStart(anchor, tag) => {
                 self.core_tag(tag.as_deref(), at)?;
-                self.open(Open::Map { anchor, at, entries: Vec::new(), key: None }, span)
+                self.open(Open::Map { anchor, at, entries: Vec::new(), lines: HashMap::new(), key: None }, span)
             }
             Event::SequenceEnd | Event::MappingEnd => {
                 self.brackets = self.brackets.saturating_sub(1);
@@ -375,24 +386,26 @@ impl Builder<'_> {
         match self.open.last_mut() {
             None => self.root = Some(node),
             Some(Open::List { items, .. }) => items.push(node),
-            Some(Open::Map { entries, key, .. }) => match key.take() {
+            Some(Open::Map { entries, lines, key, .. }) => match key.take() {
                 None => match node.value {
                     Value::Scalar(scalar) => *key = Some((scalar.into_text(), node.at)),
                     Value::List(_) | Value::Map(_) => {
                         return Err(fault(PolicyCode::PolicySyntax, node.at, "a key must be a string", None));
                     }
                 },
-                Some((key, key_at)) => match entries.iter().find(|entry| entry.key == key) {
+                Some((key, key_at)) => match lines.get(&key).copied() {
                     // Only the first errors are shown, and each costs a copy of its path.
                     Some(_) if self.errors.len() >= MAX_ERRORS => {}
                     Some(first) => {
-                        let message =
-                            format!("the key `{key}` is repeated; it first appears in line {}", first.key_at.line);
+                        let message = format!("the key `{key}` is repeated; it first appears in line {first}");
                         let mut error = fault(PolicyCode::PolicyDuplicate, key_at, message, None);
                         error.path = path_of(&self.open, &key);
                         self.errors.push(error);
                     }
-                    None => entries.push(Entry { key, key_at, value: node }),
+                    None => {
+                        lines.insert(key.clone(), key_at.line);
+                        entries.push(Entry { key, key_at, value: node });
+                    }
                 },
             },
         }
