@@ -28,8 +28,6 @@ pub(super) struct Header {
     pub(super) codec: Codec,
     /// The mark that ends each block.
     pub(super) sync: [u8; SYNC_BYTES],
-    /// The writer's calendar and zone.
-    pub(super) calendar: WriterCalendar,
     /// The keys that the writer has added, with their values.
     pub(super) properties: Vec<(String, String)>,
     /// Where the first block starts.
@@ -81,8 +79,12 @@ impl Header {
         }
         let mut sync = [0; SYNC_BYTES];
         stream.fill(&mut sync)?;
-        let calendar = WriterCalendar::of_avro_header(&keys, &schema);
-        Ok(Self { schema, codec: Codec::of(&codec)?, sync, calendar, properties: keys, end: stream.read })
+        Ok(Self { schema, codec: Codec::of(&codec)?, sync, properties: keys, end: stream.read })
+    }
+
+    /// The writer's calendar and zone. It may parse the schema, so readers of manifests do not ask.
+    pub(super) fn calendar(&self) -> WriterCalendar {
+        WriterCalendar::of_avro_header(&self.properties, &self.schema)
     }
 }
 

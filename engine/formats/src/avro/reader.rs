@@ -80,12 +80,13 @@ impl Shapes {
 pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
     Header::with(file, |watched, header| {
         let rows = rows(watched, &header)?;
+        let calendar = header.calendar();
         let (own, schema) = shapes.shared(header.schema)?;
         Ok(Tail {
             rows,
             omissions: own.omitted_types(),
             avro: Some(own),
-            ..Tail::of_groups(Vec::new(), schema, header.calendar)
+            ..Tail::of_groups(Vec::new(), schema, calendar)
         })
     })
 }
@@ -172,10 +173,11 @@ impl AvroReader {
         batch_rows: usize,
     ) -> Result<Self, DecodeFailure> {
         let own = Type::parse(&header.schema)?;
+        let calendar = header.calendar();
         if format.exact_types {
             let (step, made, fields) = as_stored(&own, columns)?;
             let schema = FileSchema::in_writer_zone(fields);
-            let (adapted, _) = Adapted::find(columns, &schema, &header.calendar, Reading::of_avro(format))?;
+            let (adapted, _) = Adapted::find(columns, &schema, &calendar, Reading::of_avro(format))?;
             return Self::of(watched, &header, step, &made, adapted, counted_rows, batch_rows);
         }
         let described = columns.iter().map(|column| (column.name.as_str(), &column.data_type));
@@ -191,14 +193,14 @@ impl AvroReader {
         let schema = FileSchema::in_writer_zone(arrow_fields(&made));
         let mut reading = Reading::of_avro(format);
         // Tables of Spark's, and those that nothing describes, have neither a schema nor names whose case counts.
-        if header.calendar.julian_dates && (format.case_sensitive || format.schema.is_some()) {
+        if calendar.julian_dates && (format.case_sensitive || format.schema.is_some()) {
             reading.odd_days = match format.hive_version {
                 Some(HiveVersion::V3) => OddDays::OF_HIVE_3,
                 Some(HiveVersion::V4) => OddDays::OF_JULIAN_AVRO_IN_HIVE_4,
                 _ => OddDays::OF_JULIAN_AVRO,
             };
         }
-        let (adapted, _) = Adapted::find(columns, &schema, &header.calendar, reading)?;
+        let (adapted, _) = Adapted::find(columns, &schema, &calendar, reading)?;
         Self::of(
             watched,
             &header,

@@ -40,6 +40,20 @@ fn file_of(schema: &Value, data: &[u8], claimed: u64) -> Opened {
     Opened::local(file).unwrap()
 }
 
+#[test]
+fn files_in_memory_are_read_by_their_own_schemas_when_more_are_met_than_are_kept() {
+    for number in (0..40).chain(0..40) {
+        let name = format!("field{number}{}", "x".repeat(4000));
+        let schema = record("r", &json!([{"name": name, "type": "long"}]));
+        let opened = file(&schema, &[json!({name.clone(): number})], 1);
+        let bytes = opened.range(0..opened.length()).unwrap();
+        let is_own = |record: &AvroRecord<'_>| {
+            Ok(matches!(record.get(1, &name), Some(AvroValue::Integer(found)) if *found == number))
+        };
+        assert_eq!(AvroFile::open(&bytes).unwrap().records(is_own).unwrap(), [true], "{number}");
+    }
+}
+
 fn record(name: &str, fields: &Value) -> Value {
     json!({"type": "record", "name": name, "fields": fields})
 }

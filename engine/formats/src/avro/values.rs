@@ -1,13 +1,20 @@
 //! Reads an Avro file that is in memory as trees of values. This suits small nested files, such as Iceberg's manifests.
 
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use skein_engine_storage::threads::lock;
+
 use super::blocks::Blocks;
 use super::header::Header;
 use super::steps::Rest;
-use crate::schema::avro_schema::{Field, Kind, Type};
+use crate::schema::avro_schema::{Field, Kind, SchemaError, Type};
 use crate::schema::decoding::{DecodeFailure, damaged};
 
 /// Limit for the values in one record. Nulls take no bytes, so the length of a file is no limit.
 const MAX_VALUES: usize = 1 << 22;
+/// Limit for the texts of the schemas that a process keeps parsed. A manifest's has about 3 KiB.
+const MAX_KEPT_SCHEMA_BYTES: usize = 128 << 10;
 
 /// A value as it is stored. Logical types are not applied, and a union is the value of its branch.
 #[derive(Debug)]
@@ -67,7 +74,7 @@ impl<'a> AvroFile<'a> {
 
     /// Converts every record of the file.
     pub fn records<T>(&self, mut convert: impl FnMut(&AvroRecord<'_>) -> Result<T, String>) -> Result<Vec<T>, String> {
-        let schema = Type::parse(&self.header.schema).map_err(|error| format!("its Avro schema: {error}"))?;
+        let schema = parsed(&self.header.schema).map_err(|error| format!("its Avro schema: {error}"))?;
         let mut blocks = Blocks::in_memory(self.bytes, &self.header);
         let mut converted = Vec::new();
         while let Some(block) = blocks.next_block().map_err(|failure| failure.to_string())? {
@@ -83,6 +90,21 @@ impl<'a> AvroFile<'a> {
         }
         Ok(converted)
     }
+}
+
+/// Most manifests have one of a few schemas, and parsing it costs more than decoding the entries of a small table.
+fn parsed(text: &[u8]) -> Result<Arc<Type>, SchemaError> {
+    static KEPT: Mutex<BTreeMap<Vec<u8>, Arc<Type>>> = Mutex::new(BTreeMap::new());
+    if let Some(schema) = lock(&KEPT).get(text) {
+        return Ok(Arc::clone(schema));
+    }
+    let schema = Type::parse(text)?;
+    let mut kept = lock(&KEPT);
+    kept.insert(text.to_vec(), Arc::clone(&schema));
+    if kept.keys().map(Vec::len).sum::<usize>() > MAX_KEPT_SCHEMA_BYTES {
+        kept.clear();
+    }
+    Ok(schema)
 }
 
 struct Decoder<'a> {
