@@ -16,11 +16,20 @@ pub(super) fn is_published(row: &MigrationRow) -> bool {
 }
 
 pub(super) fn selected(client: &Client, policy: &Policy) -> Result<Vec<MigrationRow>> {
-    let mut rows = client.all_migrations(&[])?;
+    selected_among(client, policy, client.all_migrations(&[])?)
+}
+
+pub(super) fn selected_among(
+    client: &Client,
+    policy: &Policy,
+    mut rows: Vec<MigrationRow>,
+) -> Result<Vec<MigrationRow>> {
     rows.retain(|row| row.phase != Phase::Cancelled);
     let mut rows = with_selected_source(client, policy, rows)?;
     // A migration that was rolled back counts only until another one has taken its place.
-    rows.sort_by_key(|row| (row.dataset.clone(), row.phase == Phase::RolledBack, std::cmp::Reverse(row.generation)));
+    rows.sort_by_cached_key(|row| {
+        (row.dataset.clone(), row.phase == Phase::RolledBack, std::cmp::Reverse(row.generation))
+    });
     rows.dedup_by(|later, first| later.dataset == first.dataset && later.phase == Phase::RolledBack);
     Ok(rows)
 }

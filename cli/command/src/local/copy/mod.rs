@@ -25,7 +25,7 @@ use super::node::{CONFIG, OwnNode, refuse_references};
 use super::rules::{COPY_POLICY, PolicyArguments, excluding, narrowed, policy_of};
 use super::source::{check_outside, is_iceberg, legacy, table_of, tell_assumption};
 use super::state::{LedgerFolder, LedgerLock, Ledgers, RecordedSettings, Settings, Sharing};
-use super::tables::{act, is_published, selected, with_selected_source};
+use super::tables::{act, is_published, selected, selected_among, with_selected_source};
 use crate::args::CopyArgs;
 use crate::client::{Client, ids, refused_ids};
 use crate::commands::{status, wait};
@@ -182,19 +182,21 @@ impl CopyJob<'_> {
         let mut answered = self.policy.clone();
         losses::add_answers(&node.client, &mut answered, &self.arguments.accept)?;
         settle_earlier_work(&node.client, &excluding(self.policy, sharing.foreign.keys())?)?;
-        if ledger.summarise(&node.client, &BTreeSet::new())? {
+        let mut all = node.client.all_migrations(&[])?;
+        let mut recorded = RecordedSettings::of(&node.client, ledger, &all)?;
+        if ledger.summarise(&node.client, &recorded, &BTreeSet::new())? {
             node.stop()?;
             (sharing, connections) = self.shared_in(ledger)?;
             node = ledger.start(CONFIG, &connections)?;
+            all = node.client.all_migrations(&[])?;
+            recorded = RecordedSettings::of(&node.client, ledger, &all)?;
         }
-        let (published, unpublished): (Vec<_>, Vec<_>) =
-            node.client.all_migrations(&[])?.into_iter().partition(is_published);
+        let (published, unpublished): (Vec<_>, Vec<_>) = all.into_iter().partition(is_published);
         let names: BTreeSet<&TableName> = published.iter().map(|row| &row.dataset).collect();
         let own = sharing.own.iter().filter(|(table, _)| names.contains(table)).collect();
         earlier::check_layout(self.source, &own, &connections["legacy"], self.policy)?;
 
         let policy = excluding(&answered, sharing.foreign.keys())?;
-        let recorded = RecordedSettings::read(&node.client, ledger)?;
         let alike = recorded.tables.values().filter(|table| table.settings == *self.settings);
         let alike_ids: BTreeSet<MigrationId> = alike.clone().map(|table| table.row.id).collect();
         let alike: BTreeSet<&TableName> = alike.map(|table| &table.row.dataset).collect();
@@ -366,8 +368,9 @@ struct Copied {
 /// Copies the tables that are not published yet.
 fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copied> {
     let CopyJob { source, policy, settings, .. } = job;
-    let before = selected(client, policy)?;
-    let recorded = RecordedSettings::read(client, ledger)?;
+    let all = client.all_migrations(&[])?;
+    let recorded = RecordedSettings::of(client, ledger, &all)?;
+    let before = selected_among(client, policy, all)?;
     earlier::check_rules(&recorded, &before, policy, settings, job.arguments.anew)?;
     let mut version = job.applied.clone();
     recorded.label_copy(&mut version, &before, settings)?;
@@ -398,6 +401,6 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
 /// Waits until the ledger has no work left, and updates its summary, in which the tables that are being `copied` get new paths.
 fn finish(client: &Client, ledger: &LedgerFolder, copied: &[MigrationRow]) -> Result<()> {
     wait::until(client, COPY_POLICY, wait::at_rest)?;
-    ledger.summarise(client, &ids(copied))?;
+    ledger.summarise(client, &RecordedSettings::read(client, ledger)?, &ids(copied))?;
     ledger.change_summary(|summary| summary.unfinished = None)
 }

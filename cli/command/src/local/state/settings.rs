@@ -140,6 +140,11 @@ pub(in crate::local) struct RecordedTable {
 
 impl RecordedSettings {
     pub(in crate::local) fn read(client: &Client, ledger: &LedgerFolder) -> Result<Self> {
+        Self::of(client, ledger, &client.all_migrations(&[])?)
+    }
+
+    /// The same for a caller that has listed all migrations.
+    pub(in crate::local) fn of(client: &Client, ledger: &LedgerFolder, rows: &[MigrationRow]) -> Result<Self> {
         let detail = match client.policy(COPY_POLICY) {
             Err(error) if refusal_code(&error) == Some(Code::NotFound) => return Ok(Self::default()),
             detail => detail?,
@@ -153,10 +158,7 @@ impl RecordedSettings {
         let newest = detail.row.generation;
         let old = OldFiles::read(&ledger.path)?;
         let mut tables = BTreeMap::new();
-        for row in client.all_migrations(&[("policy", COPY_POLICY.to_owned())])? {
-            if row.phase == Phase::Cancelled {
-                continue;
-            }
+        for row in rows.iter().filter(|row| row.policy.0 == COPY_POLICY && row.phase != Phase::Cancelled) {
             let is_selected = policy.spec.source.selects(&row.dataset);
             let implied = if is_selected && of_command.is_some() { &of_command } else { &of_others };
             let imported = old.rules.get(&row.generation);
@@ -164,12 +166,12 @@ impl RecordedSettings {
             let recorded = label(&label_of_table(row.id)).or_else(|| implied.clone()).or(imported);
             let mut settings = recorded.unwrap_or_else(|| Settings::from_label(UNKNOWN));
             // The rules of a person's version become a table's own once the node has applied them to it.
-            let is_in_round = is_published(&row) && row.phase != Phase::Committed;
+            let is_in_round = is_published(row) && row.phase != Phase::Committed;
             let has_newest_rules = is_selected && !is_in_round && (row.old_rules.is_none() || row.generation == newest);
             if of_command.is_none() && has_newest_rules && settings.rules != rules {
                 settings = Settings::from_label(&rules);
             }
-            tables.insert(row.id, RecordedTable { row, settings });
+            tables.insert(row.id, RecordedTable { row: row.clone(), settings });
         }
         let is_by_person = of_command.is_none() && !old.rules.contains_key(&newest) && detail.pending.is_none();
         Ok(Self { policy: Some(policy), is_by_person, tables })

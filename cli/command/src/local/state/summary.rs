@@ -101,8 +101,13 @@ impl LedgerFolder {
 
     /// Updates the summary from the ledger, and returns whether a path has changed. It reads only the plans of the tables that were
     /// just `copied` or have no path yet.
-    pub(in crate::local) fn summarise(&self, client: &Client, copied: &BTreeSet<MigrationId>) -> Result<bool> {
-        let tables = RecordedSettings::read(client, self)?.tables;
+    pub(in crate::local) fn summarise(
+        &self,
+        client: &Client,
+        recorded: &RecordedSettings,
+        copied: &BTreeSet<MigrationId>,
+    ) -> Result<bool> {
+        let tables = &recorded.tables;
         let connection = &self.connections()?["legacy"];
         let before = self.summary()?.paths;
         let mut paths = before.clone();
