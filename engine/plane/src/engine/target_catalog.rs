@@ -1,11 +1,13 @@
 //! The engine's calls to the catalogs of targets.
 
 use async_trait::async_trait;
-use skein_engine_catalogs::iceberg::round;
+use skein_engine_catalogs::iceberg::{folder, round};
 use skein_engine_storage::blocking::blocking;
-use skein_engine_storage::files::MetadataSource;
+use skein_engine_storage::cancel::Cancel;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_model::connection::CatalogAbilities;
 use skein_model::data_plane::AbilitiesRequest;
+use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{
     CommitRequest, Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
     TargetCatalog,
@@ -18,12 +20,11 @@ use skein_model::round::{LiveTable, TagRequest, TargetHead};
 
 use super::{Engine, folder_with_credentials, in_catalog, unclear};
 
-impl Engine {
-    async fn reveal(&self, location: String) -> Result<(), Failure> {
-        let files = self.files.clone();
-        let reveal = move |_: &_| skein_engine_catalogs::iceberg::folder::reveal(&files, &location);
-        skein_engine_storage::blocking::blocking("publishing a table's metadata file", reveal).await
-    }
+/// Gives a draft its name before the catalog is told that name. The store may take long, so it fails if the caller has gone since.
+fn reveal(files: &Files, location: &str, cancel: &Cancel) -> Result<(), Failure> {
+    let _writing = Activity::Target.begin();
+    folder::reveal(files, location)?;
+    cancel.check()
 }
 
 #[async_trait]
@@ -87,21 +88,26 @@ impl TargetCatalog for Engine {
     }
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
-        let target = self.target(&request.connection)?;
-        let catalog = target.catalog.clone();
-        // A table that its catalog places has no draft.
-        if !in_catalog("asking what a catalog can do", move |_| catalog.places_tables()).await? {
-            self.reveal(request.metadata_location.clone()).await?;
-        }
-        unclear(in_catalog("registering a table", move |_| target.catalog.register(&request)).await)
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        let register = move |cancel: &Cancel| {
+            // A table that its catalog places has no draft.
+            if !target.catalog.places_tables()? {
+                reveal(&files, &request.metadata_location, cancel)?;
+            }
+            target.catalog.register(&request)
+        };
+        unclear(in_catalog("registering a table", register).await)
     }
 
     async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
-        let target = self.target(&request.connection)?;
-        if let Some(replacement) = &request.replacement {
-            self.reveal(replacement.clone()).await?;
-        }
-        unclear(in_catalog("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        let replace = move |cancel: &Cancel| {
+            if let Some(replacement) = &request.replacement {
+                reveal(&files, replacement, cancel)?;
+            }
+            target.catalog.replace(&request)
+        };
+        unclear(in_catalog("replacing a table's metadata", replace).await)
     }
 
     async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {

@@ -400,6 +400,19 @@ impl Files {
         folders.iter().try_for_each(|folder| self.sync_folder(folder))
     }
 
+    /// Gives a durable file a second name, which is durable when this returns. False if the caller must write a copy: the file is in
+    /// a store, its file system has no hard links, or the name is taken.
+    ///
+    /// # Errors
+    /// When the disk refuses to sync the new name.
+    pub fn link(&self, file: &str, name: &str) -> io::Result<bool> {
+        let (Ok(file), Ok(name)) = (path_of(file), path_of(name)) else { return Ok(false) };
+        if fs::hard_link(file, &name).is_err() {
+            return Ok(false);
+        }
+        self.sync_folder(folder_of(&name)?).map(|()| true)
+    }
+
     /// Makes a folder and those that are missing above it; durable when it returns.
     ///
     /// # Errors
@@ -411,7 +424,7 @@ impl Files {
     /// Notes that another process has made the file at `location` durable, and so the folders above it.
     pub fn note_durable(&self, location: &str) {
         if let Ok(path) = path_of(location) {
-            self.folders.remember(path.ancestors().skip(1).take(2));
+            self.folders.remember(path.ancestors().skip(1));
         }
     }
 

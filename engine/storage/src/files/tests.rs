@@ -97,6 +97,20 @@ fn a_folder_that_was_removed_is_made_again() {
 }
 
 #[test]
+fn a_second_name_costs_one_sync_and_never_replaces_a_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let [draft, free, taken] = ["draft", "free", "taken"].map(|name| folder.path().join(name));
+    files().write_new_set(&[(text(&draft), b"new"), (text(&taken), b"old")]).unwrap();
+    let all = files();
+    assert!(all.link(text(&draft), text(&free)).unwrap());
+    assert_eq!(all.fsyncs(), 1, "the folder");
+    assert_eq!(fs::read(&free).unwrap(), b"new");
+    assert!(!all.link(text(&draft), text(&taken)).unwrap());
+    assert_eq!(fs::read(&taken).unwrap(), b"old");
+    assert!(!all.link("s3://lake/draft", "s3://lake/free").unwrap());
+}
+
+#[test]
 fn known_folders_are_not_forced_to_the_disk_again() {
     let folder = tempfile::tempdir().unwrap();
     let all = files();
@@ -109,7 +123,7 @@ fn known_folders_are_not_forced_to_the_disk_again() {
 #[test]
 fn folders_that_another_process_made_durable_are_not_forced_to_the_disk_again() {
     let folder = tempfile::tempdir().unwrap();
-    let (data, metadata) = (folder.path().join("db/t/data/1"), folder.path().join("db/t/metadata"));
+    let (data, metadata) = (folder.path().join("db/t/data/migration/1/file"), folder.path().join("db/t/metadata"));
     files().write_new(text(&data), b"1").unwrap();
     let all = files();
     all.note_durable(text(&data));

@@ -99,7 +99,9 @@ pub fn reveal(files: &Files, location: &str) -> Result<(), Failure> {
         Err(_) if is_revealed(files, location)? => return Ok(()),
         Err(error) => return Err(failed(error)),
     };
-    write_metadata_files(files, &[(location.to_owned(), bytes)])?;
+    if !files.link(&draft, location).map_err(failed)? {
+        write_metadata_files(files, &[(location.to_owned(), bytes)])?;
+    }
     // A draft that stays does no harm, and a store may allow writing but not deleting.
     if let Err(error) = files.delete(&draft, Unpublished::Draft) {
         tracing::warn!(draft, %error, "the draft of a published metadata file was not removed");
