@@ -14,7 +14,6 @@ use skein_model::problem::ProblemKind;
 use super::client::{Answer, Client, Effect};
 use super::endpoints::Endpoint;
 use super::{Loaded, RestCatalog, table_path};
-use crate::iceberg::catalog::Catalog;
 use crate::iceberg::catalog::trial::{SCRATCH, TAGS_IN_S3_TABLES, scratch_schema};
 use crate::iceberg::placed::creation_of;
 
@@ -28,7 +27,7 @@ pub(super) fn ask(
 ) -> Result<CatalogAbilities, Failure> {
     let mut found = declared(&catalog.client)?;
     match new_format {
-        None if catalog.client.offers(Endpoint::UpdateTable)? => found.commits = commits(catalog, name)?,
+        None if catalog.client.offers(Endpoint::UpdateTable)? => found.commits = commits(&catalog.client, name),
         Some(format) if catalog.stages()? => {
             let scratch = stage(&catalog.client, &name.database, SCRATCH, creation(SCRATCH, 2));
             note_scratch(&catalog.client, &name.database, format, scratch, &mut found)?;
@@ -224,18 +223,12 @@ fn format_3(client: &Client, database: &str) -> Result<Ability, Failure> {
     })
 }
 
-fn commits(catalog: &RestCatalog, name: &TableName) -> Result<Ability, Failure> {
-    let client = &catalog.client;
-    match catalog.load(name)? {
-        None => return Ok(Ability::Unknown("the catalog does not have the table".to_owned())),
-        Some(table) if table.is_misreported => return Ok(Ability::Missing(OTHER_METADATA.to_owned())),
-        Some(_) => {}
-    }
-    Ok(match impossible_commit(client, name, Effect::Probe) {
+fn commits(client: &Client, name: &TableName) -> Ability {
+    match impossible_commit(client, name, Effect::Probe) {
         Ok(Answer::Ok(_) | Answer::Conflict(_)) => Ability::Present,
         Ok(Answer::NotFound(why)) => Ability::Unknown(why),
         Err(failure) => of_failure(failure),
-    })
+    }
 }
 
 /// Sends a commit whose requirement no table meets. A catalog checks the caller's rights first.
@@ -257,8 +250,9 @@ fn of_failure(failure: Failure) -> Ability {
 mod tests {
     use std::mem::discriminant;
 
-    use super::super::tests::{CONFIG, LOADED, Reply, stand_in};
+    use super::super::tests::{CONFIG, Reply, stand_in};
     use super::*;
+    use crate::iceberg::catalog::Catalog;
 
     const MISSING: Ability = Ability::Missing(String::new());
     const UNKNOWN: Ability = Ability::Unknown(String::new());
@@ -286,7 +280,7 @@ mod tests {
     #[test]
     fn a_missing_right_is_told_from_a_probe_that_the_catalog_does_not_understand() {
         for (status, expected) in [(200, Ability::Present), (403, MISSING), (400, UNKNOWN)] {
-            let commits = asked(vec![CONFIG, Reply::Answer(200, LOADED), Reply::Answer(status, "")], None).commits;
+            let commits = asked(vec![CONFIG, Reply::Answer(status, "")], None).commits;
             let create = asked(vec![CONFIG, Reply::Answer(status, "")], Some(2)).create;
             assert_eq!([&commits, &create].map(discriminant), [discriminant(&expected); 2], "{status}");
         }
