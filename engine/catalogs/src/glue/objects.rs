@@ -123,6 +123,7 @@ impl From<GlueTable> for Table {
             properties.entry("comment".to_owned()).or_insert(description);
         }
         Self {
+            name: table.name,
             // Crawlers write this word where nobody owns a table.
             owner: filled(table.owner).filter(|owner| owner != "owner"),
             storage: storage(table.storage_descriptor),

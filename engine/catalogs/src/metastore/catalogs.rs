@@ -3,9 +3,9 @@
 use skein_model::ids::TableName;
 use thrift::protocol::TType;
 
-use super::request::table_request;
-use super::tree::text;
-use super::{MetastoreError, NO_SUCH_TABLE, Session, Table, objects, wire};
+use super::request::tables_request;
+use super::tree::{list, text};
+use super::{MetastoreError, Session, Table, objects, wire};
 
 /// A database's name for the calls that list tables and partitions.
 pub fn in_catalog(catalog: Option<&str>, database: &str) -> String {
@@ -40,15 +40,18 @@ impl Session {
         self.call("get_databases", &[(1, text(&in_catalog(catalog, "")))], None, TType::List, wire::texts)
     }
 
-    /// One table or view of a catalog, or of the default one; none if there is none.
-    pub fn table_of(&mut self, catalog: Option<&str>, name: &TableName) -> Result<Option<Table>, MetastoreError> {
-        if catalog.is_none() {
-            return self.table(name);
-        }
-        let request = [(1, table_request(name, catalog))];
-        match self.call("get_table_req", &request, Some(NO_SUCH_TABLE), TType::Struct, objects::found_table) {
-            Err(MetastoreError::Declared) => Ok(None),
-            answer => answer.map(Some),
+    /// Several tables of one database, in one call. Only [`Self::table_of`] shows that one which is left out does not exist.
+    pub fn tables_among(&mut self, catalog: Option<&str>, names: &[TableName]) -> Result<Vec<Table>, MetastoreError> {
+        let [first, _, ..] = names else { return Ok(Vec::new()) };
+        let names = list(TType::String, names.iter().map(|name| text(&name.table)));
+        let request = [(1, tables_request(&first.database, names, catalog))];
+        let answer = self.call("get_table_objects_by_name_req", &request, None, TType::Struct, |input| {
+            wire::one_field(input, (1, TType::List), |input| wire::list(input, TType::Struct, objects::table))
+        });
+        match answer {
+            // The call came with Hive 2.3, and one table can make it fail for all.
+            Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => Ok(Vec::new()),
+            answer => answer,
         }
     }
 }

@@ -151,12 +151,17 @@ impl Session {
         }
     }
 
-    /// One table or view; none if there is none.
+    /// One table or view of the default catalog; none if there is none.
     pub fn table(&mut self, name: &TableName) -> Result<Option<Table>, MetastoreError> {
-        let request = [(1, table_request(name, None))];
+        self.table_of(None, name)
+    }
+
+    /// The same in any catalog.
+    pub fn table_of(&mut self, catalog: Option<&str>, name: &TableName) -> Result<Option<Table>, MetastoreError> {
+        let request = [(1, table_request(name, catalog))];
         let mut answer = self.call("get_table_req", &request, Some(NO_SUCH_TABLE), TType::Struct, objects::found_table);
         // Metastores before Hive 2.3 know the older call alone, those since Hive 4.0.1 the newer one.
-        if let Err(MetastoreError::UnknownCall { .. }) = answer {
+        if let (None, Err(MetastoreError::UnknownCall { .. })) = (catalog, &answer) {
             answer = self.call("get_table", &naming(name, []), Some(NO_SUCH_TABLE), TType::Struct, objects::table);
         }
         match answer {

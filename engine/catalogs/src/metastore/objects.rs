@@ -43,6 +43,8 @@ pub struct Storage {
 /// A table or view.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Table {
+    /// Its name within its database.
+    pub name: String,
     /// To whom it belongs.
     pub owner: Option<String>,
     /// Its storage.
@@ -105,6 +107,7 @@ fn storage(input: &mut dyn TInputProtocol) -> thrift::Result<Storage> {
 pub(super) fn table(input: &mut dyn TInputProtocol) -> thrift::Result<Table> {
     let mut table = Table::default();
     read_fields!(input, {
+        (1, String) => table.name = input.read_string()?,
         (3, String) => table.owner = text(input)?,
         (4, I32) => table.created_at = Some(input.read_i32()?),
         (7, Struct) => table.storage = storage(input)?,

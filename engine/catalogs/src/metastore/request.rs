@@ -17,7 +17,13 @@ pub(super) fn naming(name: &TableName, others: impl IntoIterator<Item = Field>) 
 /// `GetTableRequest`: a table, and its catalog. It names no processor capabilities, so Hive 4 answers with the table as it is
 /// stored, and not with what it would make of it for an engine.
 pub(super) fn table_request(name: &TableName, catalog: Option<&str>) -> Value {
-    let mut fields = naming(name, catalog.map(|catalog| (4, text(catalog))));
+    tables_request(&name.database, text(&name.table), catalog)
+}
+
+/// The same for one name, or `GetTablesRequest` for a list of names.
+pub(super) fn tables_request(database: &str, names: Value, catalog: Option<&str>) -> Value {
+    let mut fields = vec![(1, text(database)), (2, names)];
+    fields.extend(catalog.map(|catalog| (4, text(catalog))));
     fields.push((3, structure([(1, list(TType::I32, [Value::Int(KNOWS_INSERT_ONLY_TABLES)]))])));
     structure(fields)
 }

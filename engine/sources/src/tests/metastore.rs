@@ -94,28 +94,47 @@ fn a_forbidden_database_fails_only_the_listings_that_select_it() {
 }
 
 #[test]
-fn tables_that_several_sessions_read_are_each_visited_once_and_in_order() {
-    let names: Vec<String> = (0..150).map(|number| format!("t{number:03}")).collect();
-    let listed = names.clone();
-    let table = |output: &mut Output<'_>| structure(output, |output| text_field(output, 1, "t"));
-    let found = move |output: &mut Output<'_>| structure(output, |output| field(output, 1, TType::Struct, table));
-    let address = stand_in::start(move |call, sequence| {
-        let listed: Vec<&str> = listed.iter().map(String::as_str).collect();
-        Reaction::Send(match call {
-            "get_all_databases" => reply(call, sequence, TType::List, |output| texts(output, &["db"])),
-            "get_table_req" => reply(call, sequence, TType::Struct, found),
-            _ => reply(call, sequence, TType::List, |output| texts(output, &listed)),
-        })
-    });
-    let source = HiveSource::of_metastore("legacy".into(), config(&[address]), Files::new(Default::default()));
-    let Origin::Metastore(metastore) = &source.origin else { panic!("the source has no metastore") };
-    let mut visited = Vec::new();
-    let outcome = metastore.visit_tables(&mut |name, _| {
-        visited.push(name);
-        Ok(())
-    });
-    outcome.unwrap();
-    assert_eq!(visited, Vec::from_iter(names.iter().map(|name| TableName::new("db", name))));
+fn each_table_is_visited_once_and_in_order_and_is_asked_for_alone_only_if_a_list_lacks_it() {
+    let names: Vec<String> = (0..160).map(|number| format!("t{number:03}")).collect();
+    // The lists of tables have all, lack the first ten, or are refused.
+    for (first_in_lists, asked_alone) in [(Some(0), 0), (Some(10), 10), (None, 160)] {
+        let listed = names.clone();
+        let (tell, single_calls) = mpsc::channel();
+        let address = stand_in::start(move |call, sequence| {
+            let listed: Vec<&str> = listed.iter().map(String::as_str).collect();
+            let table = |output: &mut Output<'_>, name: &str| structure(output, |output| text_field(output, 1, name));
+            let tables = |output: &mut Output<'_>, names: &[&str]| {
+                output.write_list_begin(&TListIdentifier::new(TType::Struct, names.len().try_into().unwrap())).unwrap();
+                names.iter().for_each(|name| table(output, name));
+            };
+            Reaction::Send(match (call, first_in_lists) {
+                ("get_all_databases", _) => reply(call, sequence, TType::List, |output| texts(output, &["db"])),
+                ("get_all_tables", _) => reply(call, sequence, TType::List, |output| texts(output, &listed)),
+                ("get_table_req", _) => {
+                    tell.send(()).unwrap();
+                    reply(call, sequence, TType::Struct, |output| {
+                        structure(output, |output| field(output, 1, TType::Struct, |output| table(output, "t")));
+                    })
+                }
+                (_, Some(first)) => reply(call, sequence, TType::Struct, |output| {
+                    structure(output, |output| {
+                        field(output, 1, TType::List, |output| tables(output, &listed[first..]))
+                    });
+                }),
+                (_, None) => exception(call, sequence, 1, "one table cannot be read"),
+            })
+        });
+        let source = HiveSource::of_metastore("legacy".into(), config(&[address]), Files::new(Default::default()));
+        let Origin::Metastore(metastore) = &source.origin else { panic!("the source has no metastore") };
+        let mut visited = Vec::new();
+        let outcome = metastore.visit_tables(&mut |name, _| {
+            visited.push(name);
+            Ok(())
+        });
+        outcome.unwrap();
+        assert_eq!(visited, Vec::from_iter(names.iter().map(|name| TableName::new("db", name))));
+        assert_eq!(single_calls.try_iter().count(), asked_alone);
+    }
 }
 
 fn columns(output: &mut Output<'_>, name: &str) {

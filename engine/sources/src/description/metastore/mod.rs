@@ -183,13 +183,17 @@ impl MetastoreTables {
     fn read_tables(&self, names: &[TableName]) -> Result<Vec<(TableName, TableDescription)>, Failure> {
         let mut session = self.session()?;
         let mut tables = Vec::new();
-        for name in names {
-            let table = self.with_all_partitions(&mut session, name).or_else(|error| {
-                // It may have been dropped between two calls.
-                tracing::warn!(%name, %error, "asking the metastore again");
-                self.with_all_partitions(&mut session, name)
-            })?;
-            tables.extend(table.map(|table| (name.clone(), table)));
+        for names in names.chunk_by(|one, next| one.database == next.database) {
+            let found = session.tables_among(self.config.catalog.as_deref(), names)?;
+            for name in names {
+                let known = found.iter().find(|table| table.name == name.table).cloned();
+                let table = self.with_all_partitions(&mut session, name, known).or_else(|error| {
+                    // It may have been dropped between two calls.
+                    tracing::warn!(%name, %error, "asking the metastore again");
+                    self.with_all_partitions(&mut session, name, None)
+                })?;
+                tables.extend(table.map(|table| (name.clone(), table)));
+            }
         }
         Ok(tables)
     }
@@ -198,9 +202,11 @@ impl MetastoreTables {
         &self,
         session: &mut Session,
         name: &TableName,
+        known: Option<Table>,
     ) -> Result<Option<TableDescription>, MetastoreError> {
         let catalog = self.config.catalog.as_deref();
-        let Some(table) = session.table_of(catalog, name)? else { return Ok(None) };
+        let table = if known.is_some() { known } else { session.table_of(catalog, name)? };
+        let Some(table) = table else { return Ok(None) };
         let mut partitions = Vec::new();
         if !table.partition_columns.is_empty() {
             let mut own = Own::of(&table.storage, &table.properties, self.config.hive_version);
