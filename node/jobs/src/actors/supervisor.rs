@@ -30,6 +30,9 @@ use super::dispatcher::{Dispatcher, DispatcherMessage, DispatcherState};
 use super::migration::{MigrationActor, MigrationMessage};
 use crate::job::{End, Job};
 
+/// Every wake visits every actor. The batches of a round that has lost its actor load the table once more.
+const MOST_ACTORS_WITH_QUEUED_ROUNDS: usize = 256;
+
 /// Keeps the others alive.
 pub(super) struct Supervisor;
 
@@ -294,10 +297,11 @@ impl SupervisorState {
     async fn reconcile(&mut self, id: MigrationId) -> Result<(), ActorProcessingErr> {
         let (node, now) = (self.core.node, self.core.now());
         let is_open = !self.held.contains_key(&id) && self.core.migration_is(id, |one| has_open_batches(one, node));
+        let has_room = self.children.len() <= MOST_ACTORS_WITH_QUEUED_ROUNDS;
         if is_open || self.children.get(&id).is_some_and(|child| !child.jobs.is_empty()) {
             // Ignore send errors: the death of the actor is handled when it is reported.
             let _ = self.child(id).await?.actor.cast(MigrationMessage::Reconcile);
-        } else if !self.core.migration_is(id, |one| has_next(one, now))
+        } else if !self.core.migration_is(id, |one| has_next(one, now) || has_room && is_queued_round(one))
             && let Some(child) = self.children.remove(&id)
         {
             child.actor.stop(None);
@@ -387,6 +391,11 @@ fn has_open_batches(migration: &Migration, node: NodeId) -> bool {
 fn has_next(migration: &Migration, now: u64) -> bool {
     matches!(migration.step(), Phase::Execution | Phase::Validation | Phase::Commit)
         && !matches!(machine::next(migration, now), Step::Wait | Step::WaitUntil(_))
+}
+
+/// Whether a round waits for its first batch, which wants the table's folders that the preparation has loaded.
+fn is_queued_round(migration: &Migration) -> bool {
+    migration.step() == Phase::Ready && migration.round().is_some()
 }
 
 /// Tells the supervisor that entries were applied, once for all that arrive before it reads the ledger.
