@@ -1,6 +1,7 @@
 //! Asks a second node whether it sees a table as this one does, before a step that a stale mount would make harmful.
 //!
 //! The identity of a connection cannot show a snapshot of a disk, a stale mount below its root, or another service on `localhost`.
+//! All three need a local path or a loopback address, so no node is asked about any other connection.
 
 pub(crate) mod observing;
 mod tally;
@@ -96,10 +97,8 @@ pub struct SecondNode<'a> {
 
 impl SecondNode<'_> {
     /// The problem of a source that other nodes see differently, so that this one must give no verdict on it.
-    /// It costs two listings, which are spent only on sources that each host reaches in its own way.
     pub async fn unshared_source(&self, team: String, tables: SourceTables) -> Result<Option<Problem>, Failure> {
-        let connection = tables.connection();
-        if self.is_missing(connection) || !self.depends_on_host(connection) {
+        if self.is_missing(tables.connection()) {
             return Ok(None);
         }
         let observed = Observed::Source { team, tables, partitions: None };
@@ -114,10 +113,10 @@ impl SecondNode<'_> {
         connection: &ConnectionName,
         locations: Vec<String>,
     ) -> Result<Option<Problem>, Failure> {
-        let Some(config @ Connection::Iceberg(lake)) = self.core.config.connections.get(connection) else {
+        let Some(Connection::Iceberg(lake)) = self.core.config.connections.get(connection) else {
             return Ok(None);
         };
-        if self.is_missing(connection) || !depends_on_host(config) {
+        if self.is_missing(connection) {
             return Ok(None);
         }
         let mut files = BTreeMap::new();
@@ -138,17 +137,15 @@ impl SecondNode<'_> {
         Ok(self.ask(Observed::Files(connection.clone(), files), sightings).await?.into_problem())
     }
 
-    /// Whether each host reaches the connection's data in its own way, so that some hosts may see an older state.
-    pub fn depends_on_host(&self, connection: &ConnectionName) -> bool {
-        self.core.config.connections.get(connection).is_some_and(depends_on_host)
-    }
-
     /// Whether there is no node to ask or to wait for.
     pub fn is_missing(&self, connection: &ConnectionName) -> bool {
         self.core.ledger.read(|state| self.others(state, connection)).is_none()
     }
 
     fn others(&self, state: &State, connection: &ConnectionName) -> Option<SecondNodes> {
+        if !self.core.config.connections.get(connection).is_none_or(depends_on_host) {
+            return None;
+        }
         state.second_nodes(self.core.node, connection, self.confirmation)
     }
 
@@ -310,6 +307,7 @@ pub(crate) fn depends_on_host(connection: &Connection) -> bool {
     if let Connection::Iceberg(lake) = connection {
         places.extend(lake.catalog_file.clone());
         urls.extend(lake.rest.as_ref().map(|rest| rest.uri.clone()));
+        urls.extend(lake.postgres.as_ref().map(|postgres| postgres_server(postgres.url.expose())));
     }
     let destinations = urls.iter().chain(&places).filter_map(|url| destination(url, &["http", "https", "hdfs"]).ok());
     let mut hosts: Vec<String> = destinations.map(|found| found.host).collect();
@@ -318,6 +316,14 @@ pub(crate) fn depends_on_host(connection: &Connection) -> bool {
     }
     let is_loopback = |host: &String| host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
     places.iter().any(|place| !is_object(place)) || hosts.iter().any(is_loopback)
+}
+
+/// The server of a PostgreSQL URL, as an HTTP address. Any other form may name a Unix socket, so it counts as local.
+fn postgres_server(url: &str) -> String {
+    match url.rsplit_once('@').or(url.split_once("://")).map(|(_, server)| format!("http://{server}")) {
+        Some(address) if destination(&address, &["http"]).is_ok() => address,
+        _ => "http://localhost".to_owned(),
+    }
 }
 
 #[cfg(test)]
@@ -336,6 +342,20 @@ mod tests {
         ] {
             let config = json!({"kind": "hive-files", "warehouse": warehouse, "storage": {"aws_endpoint": endpoint}});
             assert_eq!(depends_on_host(&serde_json::from_value(config).unwrap()), expected, "{warehouse} {endpoint}");
+        }
+    }
+
+    #[test]
+    fn a_postgres_catalog_depends_on_the_host_unless_its_url_names_another_one() {
+        for (url, expected) in [
+            ("postgresql://skein:secret@db.example:5432/lake?sslmode=require", false),
+            ("postgresql://db.example/lake", false),
+            ("postgresql://skein@127.0.0.1/lake", true),
+            ("postgresql:///lake?host=/run/postgresql", true),
+            ("host=/run/postgresql dbname=lake", true),
+        ] {
+            let config = json!({"kind": "iceberg", "warehouse": "s3://lake", "postgres": {"url": url}});
+            assert_eq!(depends_on_host(&serde_json::from_value(config).unwrap()), expected, "{url}");
         }
     }
 }
