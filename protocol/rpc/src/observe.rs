@@ -1,6 +1,7 @@
 //! `Kind::Observe`: one node asks another what it finds behind a connection. The call and its answer travel as JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use skein_decisions::index::SourceTables;
@@ -16,6 +17,8 @@ pub enum ObserveCall {
     Check(ConnectionName, CheckOptions),
     /// Answered with a list of fingerprints.
     Table(Observed),
+    /// Answered with the footprints of the connection's tables, from a reading that was begun at most this long ago.
+    Footprints(ConnectionName, Duration),
 }
 
 /// One node's check of a connection.

@@ -17,6 +17,7 @@ use tokio::time::timeout;
 
 use crate::core::Core;
 use crate::core::idle::until;
+use crate::retire::inventory;
 use crate::verify::second_node::observing;
 
 /// With [`DECLARATION_WAIT`], this is below the API's limit for a request, so a node that hangs is named.
@@ -33,6 +34,9 @@ pub(super) async fn answer(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem
     let answer = match serde_json::from_slice(&call).map_err(invalid)? {
         ObserveCall::Check(name, options) => serde_json::to_vec(&check_and_identify(core, &name, &options).await),
         ObserveCall::Table(observed) => serde_json::to_vec(&Box::pin(observing::fingerprints(core, observed)).await),
+        ObserveCall::Footprints(name, age) => {
+            serde_json::to_vec(&inventory::footprints_for_peer(core, &name, age).await)
+        }
     };
     encode_answer(frame, &answer.map_err(invalid)?)
 }

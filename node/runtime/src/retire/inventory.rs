@@ -1,5 +1,5 @@
 //! Reads where the tables of all connections are stored. One task does it on demand, so that a wave of retirements shares
-//! one reading, and a request that times out does not end it.
+//! one reading, and a request that times out does not end it. Nodes also share the reading of a service that they all reach.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,17 +10,24 @@ use skein_decisions::retire::{Inventory, InventoryGap, RetirementRecord};
 use skein_ledger::Migration;
 use skein_ledger::definitions::Shared;
 use skein_model::connection::Connection;
-use skein_model::data_plane::SelectRequest;
-use skein_model::ids::MigrationId;
+use skein_model::data_plane::{Failure, SelectRequest};
+use skein_model::ids::{ConnectionName, MigrationId};
+use skein_model::round::TableFootprint;
+use skein_rpc::observe::ObserveCall;
 
 use crate::core::Core;
-use crate::core::inventory_cache::{DatedInventory, SLOW};
+use crate::core::inventory_cache::{DatedInventory, MAX_AGE, SLOW};
 use crate::published::FollowError;
+use crate::verify::second_node::{depends_on_host, observing};
 
 /// An inventory that was begun at `since_millis` or later.
 pub async fn since(core: &Core, since_millis: u64) -> Arc<Inventory> {
+    younger_than(core, Duration::from_millis(core.now().saturating_sub(since_millis))).await
+}
+
+async fn younger_than(core: &Core, age: Duration) -> Arc<Inventory> {
     let now = core.monotonic();
-    let since = now.saturating_sub(Duration::from_millis(core.now().saturating_sub(since_millis)));
+    let since = now.saturating_sub(age);
     let mut last = core.inventory.last.subscribe();
     loop {
         if let Some(dated) = last.borrow_and_update().as_ref().filter(|dated| dated.serves(since, now)) {
@@ -59,22 +66,48 @@ pub(crate) async fn serve(core: Arc<Core>) {
         if core.inventory.last.borrow().as_ref().is_some_and(|dated| dated.serves(since, began)) {
             continue;
         }
-        let inventory = Arc::new(read(&core).await);
+        let inventory = Arc::new(read(&core, began.saturating_sub(since).min(SLOW)).await);
         core.inventory.last.send_replace(Some(DatedInventory { began, ended: core.monotonic(), inventory }));
     }
 }
 
-async fn read(core: &Core) -> Inventory {
+/// Answers [`ObserveCall::Footprints`]. With `None`, the caller reads the connection itself.
+pub(crate) async fn footprints_for_peer(
+    core: &Core,
+    name: &ConnectionName,
+    age: Duration,
+) -> Result<Option<Vec<TableFootprint>>, Failure> {
+    core.require_connection(name).await.map_err(Failure::transient)?;
+    Ok(younger_than(core, age).await.tables_of(name))
+}
+
+/// The tables of a connection, as they were at most `age` ago. A service is read by the qualified node with the lowest id, so no
+/// two nodes ever wait for each other. Whatever that node cannot supply is read here.
+async fn footprints(core: &Core, name: &ConnectionName, age: Duration) -> Result<Vec<TableFootprint>, Failure> {
+    let needs = [Shared::Connection(name.clone())].into();
+    let reader = core.ledger.read(|state| {
+        state
+            .active()
+            .map(|member| member.node)
+            .find(|&node| node < core.node && state.obstacle(node, &needs).is_none())
+    });
+    if let Some(node) = reader.filter(|_| !depends_on_host(&core.config.connections[name])) {
+        match observing::ask(core, node, &ObserveCall::Footprints(name.clone(), age), MAX_AGE).await {
+            Ok(Ok(Some(tables))) => return Ok(tables),
+            answer => tracing::info!(%name, ?answer, "this node reads the locations of tables itself"),
+        }
+    }
+    core.act(|plane| plane.footprints(name.clone())).await
+}
+
+async fn read(core: &Core, age: Duration) -> Inventory {
     let mut tables = Vec::new();
     let mut views = Vec::new();
     for (name, connection) in &core.config.connections {
         if !matches!(connection, Connection::HiveServer2(_)) {
-            tables.push(async move {
-                (
-                    name.clone(),
-                    core.act(|plane| plane.footprints(name.clone())).await.map_err(|failure| failure.problem),
-                )
-            });
+            tables.push(
+                async move { (name.clone(), footprints(core, name, age).await.map_err(|failure| failure.problem)) },
+            );
         }
         if !matches!(connection, Connection::HiveServer2(_) | Connection::Iceberg(_)) {
             let request = SelectRequest::all(name.clone());

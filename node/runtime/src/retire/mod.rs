@@ -166,20 +166,13 @@ pub async fn facts(
             listing: None,
         };
         let team = team_of(core, table);
-        match read_source(core, &team, contents.clone(), usual.clone(), &mut facts).await {
-            Err(failure) if failure.class == Class::Permanent => facts.unreadable = Some(failure.problem),
-            outcome => outcome?,
-        }
+        read_source(core, &team, &contents, &usual, &mut facts).await?;
         let is_entry_gone = !facts.contents.has_table && !facts.is_dropped && facts.unreadable.is_none();
         if is_entry_gone && facts.naming == EntryNaming::Original && !folders.is_empty() {
             // The first step of the removal renames the entry of a retired source.
             let source_name = backup_name(&source.dataset);
-            let contents = ContentsRequest { dataset: source_name.clone(), ..contents };
             let mut renamed = HandoverFacts { source_name, naming: EntryNaming::SetAside, ..facts.clone() };
-            match read_source(core, &team, contents, usual, &mut renamed).await {
-                Err(failure) if failure.class == Class::Permanent => renamed.unreadable = Some(failure.problem),
-                outcome => outcome?,
-            }
+            read_source(core, &team, &contents, &usual, &mut renamed).await?;
             if renamed.is_renamed_source(&folders) {
                 facts = renamed;
             }
@@ -207,25 +200,33 @@ pub async fn facts(
     Ok(tables)
 }
 
-/// `usual` lists the table under the name with which it was migrated.
+/// `usual` lists the table under the name with which it was migrated. A failure that will not pass makes the source unreadable.
 async fn read_source(
     core: &Core,
     team: &str,
-    contents: ContentsRequest,
-    usual: ListRequest,
+    contents: &ContentsRequest,
+    usual: &ListRequest,
     facts: &mut HandoverFacts,
 ) -> Result<(), Failure> {
-    core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
-    let request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
-    let contents = ContentsRequest { listing: Some(request.clone()), ..contents };
-    facts.contents = core.act(|plane| plane.source_contents(contents)).await?;
-    facts.entry = match facts.contents.entry {
-        Some(entry) => entry,
-        None => change_entry(core, facts, EntryChange::Read).await?,
+    let read = async {
+        core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
+        let dataset = facts.source_name.clone();
+        let request = ListRequest { dataset: dataset.clone(), may_be_missing: true, ..usual.clone() };
+        let contents = ContentsRequest { dataset, listing: Some(request.clone()), ..contents.clone() };
+        facts.contents = core.act(|plane| plane.source_contents(contents)).await?;
+        facts.entry = match facts.contents.entry {
+            Some(entry) => entry,
+            None => change_entry(core, facts, EntryChange::Read).await?,
+        };
+        facts.listing = facts.contents.listing.take();
+        if facts.listing.is_none() && facts.contents.can_be_listed() {
+            facts.listing = Some(crate::published::listing::list(core, team, request).await?);
+        }
+        Ok::<(), Failure>(())
     };
-    facts.listing = facts.contents.listing.take();
-    if facts.listing.is_none() && facts.contents.can_be_listed() {
-        facts.listing = Some(crate::published::listing::list(core, team, request).await?);
+    match read.await {
+        Err(failure) if failure.class == Class::Permanent => facts.unreadable = Some(failure.problem),
+        outcome => outcome?,
     }
     Ok(())
 }

@@ -1,11 +1,12 @@
-//! Hosts whose mount shows an older source.
+//! Hosts whose mount shows an older source, and sources in a store, which need no such care.
 
 use std::time::Duration;
 
 use serde_json::json;
 use skein_ledger::Phase;
 use skein_ledger::cutover::CutoverStep;
-use skein_testing::scripted::{Call, Change, Effect, Fault, HostTrouble};
+use skein_model::connection::{Connection, HiveFiles};
+use skein_testing::scripted::{Call, Change, Effect, Fault, HostTrouble, LEGACY};
 use tokio::time::sleep;
 
 use crate::support::company::Company;
@@ -182,4 +183,60 @@ fn a_mount_that_is_repaired_beside_a_writer_removes_no_row() {
             }
         });
     }
+}
+
+/// Three hosts have verified the cut-over of a table whose source is in a store.
+async fn cutover_from_store() -> Company {
+    let source = Connection::HiveFiles(HiveFiles::at("s3://legacy"));
+    let company = Company::with(3, |_, config| drop(config.connections.insert(LEGACY.into(), source.clone()))).await;
+    let site = &company.sites[0];
+    company.world.add_partitioned(&table("a"), &[vec![1]], 3);
+    company.world.expect(&table("a"), &table("a"), Default::default());
+    site.apply(&policy("  cutover: { quiet: 1s }")).await;
+    site.until_committed().await;
+    begin_cutover(site).await;
+    site.until("it is verified", |state| state.cutovers()[&1].step == CutoverStep::Stop).await;
+    company
+}
+
+async fn finish_cutover(site: &Site) {
+    site.post("/v1/cutovers/1/decision", r#"{"decision": "confirm"}"#).await;
+    site.until("it is done", |state| state.cutovers()[&1].step == CutoverStep::Done).await;
+}
+
+#[test]
+fn no_second_node_lists_a_source_in_a_store_for_the_final_proof() {
+    simulate(async {
+        let company = cutover_from_store().await;
+        let owner = company.sites[0].look("a", |migration| migration.owner);
+        company.world.copy_sources();
+        for number in (0..3).filter(|&number| company.sites[number].node.id() != owner) {
+            company.world.trouble_host(number, HostTrouble::StaleSource);
+        }
+        finish_cutover(&company.sites[0]).await;
+        assert_eq!(company.world.inflicted().get("old-source-read"), None);
+    });
+}
+
+#[test]
+fn nodes_share_the_inventory_of_a_store_but_each_reads_its_own_mounts() {
+    simulate(async {
+        let mut company = cutover_from_store().await;
+        finish_cutover(&company.sites[0]).await;
+        sleep(SEVERAL_POLLS).await;
+        let since = company.sites[0].clock.wall_millis() - 10_000;
+        let before = company.world.calls(Call::Select);
+        for site in &company.sites {
+            let advice = site.get(&format!("/v1/migrations/db.a/retirement?since={since}")).await;
+            assert!(advice["commands"][0].is_string(), "{advice}");
+        }
+        assert_eq!(company.world.calls(Call::Select) - before, 1 + 3, "the source once, and the lake on each node");
+
+        // The others still ask the reader, because its session has not ended yet.
+        let reader = (0..3).min_by_key(|&number| company.sites[number].node.id()).unwrap();
+        company.crash(reader);
+        sleep(GLANCE).await;
+        let advice = company.sites[0].get("/v1/migrations/db.a/retirement").await;
+        assert!(advice["commands"][0].is_string(), "{advice}");
+    });
 }

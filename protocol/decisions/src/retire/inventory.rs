@@ -63,6 +63,15 @@ impl Inventory {
         self.tables.push((connection.clone(), table));
     }
 
+    /// The tables of a connection; `None` if it could not be read.
+    #[must_use]
+    pub fn tables_of(&self, connection: &ConnectionName) -> Option<Vec<TableFootprint>> {
+        if self.gaps.iter().any(|(gap, _)| matches!(gap, InventoryGap::Connection(name) if name == connection)) {
+            return None;
+        }
+        Some(self.tables.iter().filter(|(name, _)| name == connection).map(|(_, table)| table.clone()).collect())
+    }
+
     /// Adds a folder of a retired source.
     pub fn add_retired(&mut self, migration: MigrationId, folder: LocationKey) {
         self.retired.entry(folder).or_default().push(migration);

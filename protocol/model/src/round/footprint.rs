@@ -273,7 +273,7 @@ impl FromIterator<StoredFile> for StoredFiles {
 }
 
 /// How a table uses a location.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum LocationUse {
     /// It is the folder of the table or of a partition.
     Folder,
@@ -286,7 +286,7 @@ pub enum LocationUse {
 }
 
 /// The locations that one table uses.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TableFootprint {
     /// Its name.
     pub name: TableName,
