@@ -441,8 +441,7 @@ impl TargetStore for ScriptedPlane {
     }
 
     async fn require_metadata(&self, location: String) -> Result<(), Failure> {
-        let inner = self.world.lock();
-        let exists = !inner.has_lost_metadata && inner.store.metadata(&location).is_some();
+        let exists = self.world.lock().store.metadata(&location).is_some();
         if exists { Ok(()) } else { Err(refuse(Code::Io, &location, "it is missing")) }
     }
 

@@ -122,11 +122,6 @@ impl World {
         self.lock().misreports = misreports;
     }
 
-    /// Makes the store lose all metadata files. Loads still succeed, as they do from a node's cache.
-    pub fn lose_metadata(&self) {
-        self.lock().has_lost_metadata = true;
-    }
-
     /// Changes a source, as somebody else would; whether that did anything.
     pub fn change(&self, table: &TableName, change: &Change) -> bool {
         let mut inner = self.lock();

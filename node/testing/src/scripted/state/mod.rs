@@ -89,8 +89,6 @@ pub(crate) struct Inner {
     pub(crate) losses: BTreeMap<TableName, skein_model::omission::Omissions>,
     /// Whether the catalog describes other tables to its readers than the metadata files do.
     pub(crate) misreports: bool,
-    /// Whether the store has lost the metadata files, which the nodes still have in their caches.
-    pub(crate) has_lost_metadata: bool,
     /// The marks of reservations, by their metadata files.
     pub(crate) reservations: BTreeMap<String, Reservation>,
     pub(crate) entries: Entries,
@@ -118,7 +116,6 @@ impl Inner {
             places_tables: false,
             losses: BTreeMap::new(),
             misreports: false,
-            has_lost_metadata: false,
             reservations: BTreeMap::new(),
             base: Duration::ZERO,
             anchor: None,

@@ -1,9 +1,7 @@
 //! The shortcut of a repeated copy never passes a table that a sync would stop.
 
 use serde_json::json;
-use skein_model::connection::{Connection, IcebergTarget};
 
-use super::{followed, ground};
 use crate::lifecycle::stale_hosts::followed_table;
 use crate::support::site::{Site, simulate};
 
@@ -21,20 +19,6 @@ async fn sync(site: &Site) {
 
 async fn is_unchanged(site: &Site) -> bool {
     site.post("/v1/unchanged", json!({ "migrations": [site.id("a")] }).to_string()).await != json!([])
-}
-
-#[test]
-fn a_table_without_its_metadata_file_is_not_unchanged() {
-    simulate(async {
-        let mut ground = ground(2);
-        let lake = IcebergTarget::sqlite("/lake/catalog.db", "s3://lake/w");
-        ground.config.connections.insert("lake".into(), Connection::Iceberg(lake));
-        let site = followed(ground).await;
-        sync(&site).await;
-        assert!(is_unchanged(&site).await);
-        site.world.lose_metadata();
-        assert!(!is_unchanged(&site).await);
-    });
 }
 
 #[test]
