@@ -44,9 +44,16 @@ impl Worker {
         let seen = self.core.compute(move || source_fingerprints(&listed, Some(&rewritten))).await?;
         let pairs = seen.into_iter().zip(published.into_values());
         let sightings = pairs.map(|(seen, published)| Sighting { seen, published: Some(published) }).collect();
-        let may_be_stale = self.may_be_stale(planner, sources, listing, partitions).await?;
-        let confirmation = if may_be_stale { Confirmation::Unanimous } else { Confirmation::Required };
-        Ok(Box::pin(self.second_node(confirmation).ask(observed, sightings)).await?)
+        let mut second_node = self.second_node(Confirmation::Required);
+        let depends_on_host = second_node.depends_on_host(sources.connection());
+        if depends_on_host && self.may_be_stale(planner, sources, listing, partitions).await? {
+            second_node.confirmation = Confirmation::Unanimous;
+        }
+        match Box::pin(second_node.ask(observed, sightings)).await? {
+            // Only a source that each host reaches in its own way can have been stale.
+            SecondView::Overtaken if !depends_on_host => Ok(SecondView::Confirmed),
+            view => Ok(view),
+        }
     }
 
     /// Whether the source has no file that is newer than those which were copied.
@@ -81,7 +88,8 @@ impl Worker {
         sources: &SourceTables,
         listing: &SourceListing,
     ) -> Result<SecondView, WorkError> {
-        let second_node = self.second_node(Confirmation::Unanimous);
+        let mut second_node = self.second_node(Confirmation::Required);
+        second_node.confirmation = Confirmation::of_final_source(second_node.depends_on_host(sources.connection()));
         if second_node.is_missing(sources.connection()) {
             return Ok(SecondView::Confirmed);
         }
@@ -97,12 +105,16 @@ impl Worker {
         let second_node = self.second_node(Confirmation::Required);
         match Box::pin(second_node.unshared_files(&self.context.target_connection, vec![location.to_owned()])).await? {
             Some(problem) => Ok(Some(problem)),
-            None => self.unshared_target(uuid, location, Confirmation::Required).await,
+            None => self.compare_target(uuid, location, Confirmation::Required).await,
         }
     }
 
     /// The problem of a target that other nodes do not find in this state or a later one.
-    pub(super) async fn unshared_target(
+    pub(super) async fn unshared_target(&self, uuid: TableUuid, location: &str) -> Result<Option<Problem>, WorkError> {
+        self.compare_target(uuid, location, Confirmation::IfAvailable).await
+    }
+
+    async fn compare_target(
         &self,
         uuid: TableUuid,
         location: &str,

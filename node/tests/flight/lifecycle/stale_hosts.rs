@@ -1,4 +1,4 @@
-//! Hosts whose mount shows an older source, and sources in a store, which need no such care.
+//! Hosts whose mount shows an older source, and what hosts ask each other about a source in a store.
 
 use std::time::Duration;
 
@@ -205,7 +205,7 @@ async fn finish_cutover(site: &Site) {
 }
 
 #[test]
-fn no_second_node_lists_a_source_in_a_store_for_the_final_proof() {
+fn a_second_node_lists_even_a_source_in_a_store_for_the_final_proof() {
     simulate(async {
         let company = cutover_from_store().await;
         let owner = company.sites[0].look("a", |migration| migration.owner);
@@ -214,7 +214,7 @@ fn no_second_node_lists_a_source_in_a_store_for_the_final_proof() {
             company.world.trouble_host(number, HostTrouble::StaleSource);
         }
         finish_cutover(&company.sites[0]).await;
-        assert_eq!(company.world.inflicted().get("old-source-read"), None);
+        assert!(company.world.inflicted().contains_key("old-source-read"));
     });
 }
 

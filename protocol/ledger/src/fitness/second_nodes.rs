@@ -25,6 +25,12 @@ pub enum Confirmation {
 }
 
 impl Confirmation {
+    /// The confirmation that a final proof needs of its source.
+    #[must_use]
+    pub fn of_final_source(depends_on_host: bool) -> Self {
+        if depends_on_host { Self::Unanimous } else { Self::Required }
+    }
+
     /// The most nodes that are asked.
     #[must_use]
     pub fn most_asked(self) -> usize {
@@ -54,12 +60,12 @@ impl State {
             return None;
         }
         let source = &self.record_of(table)?.policy.source_connection;
-        let host_bound = &self.definitions().declaration(table.owner)?.host_bound;
+        let declared = self.definitions().declaration(table.owner);
+        let of_source = Confirmation::of_final_source(declared.is_some_and(|one| one.host_bound.contains(source)));
         let absence = |connection, confirmation| {
-            let connection = host_bound.get::<ConnectionName>(connection)?;
             self.second_nodes(table.owner, connection, confirmation).filter(|others| others.nodes.is_empty())?.shortage
         };
-        absence(source, Confirmation::Unanimous).or_else(|| absence(&table.target_connection, Confirmation::Required))
+        absence(source, of_source).or_else(|| absence(&table.target_connection, Confirmation::Required))
     }
 
     /// The nodes that can confirm what `owner` sees behind a connection; `None` if it acts alone.

@@ -10,7 +10,6 @@ use skein_decisions::machine::publishing::{PublishVerdict, publish_verdict};
 use skein_decisions::ownership::loads::LoadedRows;
 use skein_ledger::Entry;
 use skein_ledger::entry::Work;
-use skein_ledger::fitness::Confirmation;
 use skein_ledger::migration::{Intent, RunKind, Tombstone};
 use skein_model::data_plane::{
     CommitRequest, Failure, FileDelta, LoadedTable, RegisterRequest, SnapshotExpiry, StagedRound,
@@ -58,7 +57,7 @@ impl Worker {
             return self.recorded(intent.evidence, intended.record(self).await?).await;
         }
         let metadata_location = intent.table.metadata_location.clone();
-        Ok(match self.unshared_target(intent.table.uuid, &metadata_location, Confirmation::IfAvailable).await? {
+        Ok(match self.unshared_target(intent.table.uuid, &metadata_location).await? {
             Some(problem) => self.paused(problem),
             None => Entry::Committed { fence: self.context.fence, metadata_location },
         })

@@ -1,7 +1,6 @@
 //! Asks a second node whether it sees a table as this one does, before a step that a stale mount would make harmful.
 //!
 //! The identity of a connection cannot show a snapshot of a disk, a stale mount below its root, or another service on `localhost`.
-//! All three need a local path or a loopback address, so no node is asked about any other connection.
 
 pub(crate) mod observing;
 mod tally;
@@ -97,8 +96,10 @@ pub struct SecondNode<'a> {
 
 impl SecondNode<'_> {
     /// The problem of a source that other nodes see differently, so that this one must give no verdict on it.
+    /// It costs two listings, which are spent only on sources that each host reaches in its own way.
     pub async fn unshared_source(&self, team: String, tables: SourceTables) -> Result<Option<Problem>, Failure> {
-        if self.is_missing(tables.connection()) {
+        let connection = tables.connection();
+        if self.is_missing(connection) || !self.depends_on_host(connection) {
             return Ok(None);
         }
         let observed = Observed::Source { team, tables, partitions: None };
@@ -113,10 +114,10 @@ impl SecondNode<'_> {
         connection: &ConnectionName,
         locations: Vec<String>,
     ) -> Result<Option<Problem>, Failure> {
-        let Some(Connection::Iceberg(lake)) = self.core.config.connections.get(connection) else {
+        let Some(config @ Connection::Iceberg(lake)) = self.core.config.connections.get(connection) else {
             return Ok(None);
         };
-        if self.is_missing(connection) {
+        if self.is_missing(connection) || !depends_on_host(config) {
             return Ok(None);
         }
         let mut files = BTreeMap::new();
@@ -137,15 +138,17 @@ impl SecondNode<'_> {
         Ok(self.ask(Observed::Files(connection.clone(), files), sightings).await?.into_problem())
     }
 
+    /// Whether each host reaches the connection's data in its own way, so that some hosts may see an older state.
+    pub fn depends_on_host(&self, connection: &ConnectionName) -> bool {
+        self.core.config.connections.get(connection).is_some_and(depends_on_host)
+    }
+
     /// Whether there is no node to ask or to wait for.
     pub fn is_missing(&self, connection: &ConnectionName) -> bool {
         self.core.ledger.read(|state| self.others(state, connection)).is_none()
     }
 
     fn others(&self, state: &State, connection: &ConnectionName) -> Option<SecondNodes> {
-        if !self.core.config.connections.get(connection).is_none_or(depends_on_host) {
-            return None;
-        }
         state.second_nodes(self.core.node, connection, self.confirmation)
     }
 
