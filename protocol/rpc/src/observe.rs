@@ -17,7 +17,7 @@ pub enum ObserveCall {
     Check(ConnectionName, CheckOptions),
     /// Answered with a list of fingerprints.
     Table(Observed),
-    /// Answered with the footprints of the connection's tables, from a reading that was begun at most this long ago.
+    /// Answered with the footprints of the connection's tables, from a reading that was begun at most this long ago, and with its age.
     Footprints(ConnectionName, Duration),
 }
 

@@ -42,7 +42,7 @@ impl InventoryCache {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct DatedInventory {
     pub(crate) began: Duration,
     pub(crate) ended: Duration,

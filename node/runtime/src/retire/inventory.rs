@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use skein_decisions::retire::{Inventory, InventoryGap, RetirementRecord};
-use skein_ledger::Migration;
 use skein_ledger::definitions::Shared;
+use skein_ledger::{Migration, State};
 use skein_model::connection::Connection;
 use skein_model::data_plane::{Failure, SelectRequest};
 use skein_model::ids::{ConnectionName, MigrationId};
@@ -16,22 +16,23 @@ use skein_model::round::TableFootprint;
 use skein_rpc::observe::ObserveCall;
 
 use crate::core::Core;
+use crate::core::idle::until;
 use crate::core::inventory_cache::{DatedInventory, MAX_AGE, SLOW};
 use crate::published::FollowError;
 use crate::verify::second_node::{depends_on_host, observing};
 
 /// An inventory that was begun at `since_millis` or later.
 pub async fn since(core: &Core, since_millis: u64) -> Arc<Inventory> {
-    younger_than(core, Duration::from_millis(core.now().saturating_sub(since_millis))).await
+    younger_than(core, Duration::from_millis(core.now().saturating_sub(since_millis))).await.inventory
 }
 
-async fn younger_than(core: &Core, age: Duration) -> Arc<Inventory> {
+async fn younger_than(core: &Core, age: Duration) -> DatedInventory {
     let now = core.monotonic();
     let since = now.saturating_sub(age);
     let mut last = core.inventory.last.subscribe();
     loop {
         if let Some(dated) = last.borrow_and_update().as_ref().filter(|dated| dated.serves(since, now)) {
-            return dated.inventory.clone();
+            return dated.clone();
         }
         core.inventory.wanted_since.send_modify(|wanted| *wanted = Some(since).max(*wanted));
         last.changed().await.expect("the core owns the sender");
@@ -66,41 +67,53 @@ pub(crate) async fn serve(core: Arc<Core>) {
         if core.inventory.last.borrow().as_ref().is_some_and(|dated| dated.serves(since, began)) {
             continue;
         }
-        let inventory = Arc::new(read(&core, began.saturating_sub(since).min(SLOW)).await);
-        core.inventory.last.send_replace(Some(DatedInventory { began, ended: core.monotonic(), inventory }));
+        core.inventory.last.send_replace(Some(read(&core, began.saturating_sub(since).min(SLOW)).await));
     }
 }
+
+/// The tables of a connection, and how long before the request their reading was begun.
+type AgedFootprints = (Vec<TableFootprint>, Duration);
 
 /// Answers [`ObserveCall::Footprints`]. With `None`, the caller reads the connection itself.
 pub(crate) async fn footprints_for_peer(
     core: &Core,
     name: &ConnectionName,
     age: Duration,
-) -> Result<Option<Vec<TableFootprint>>, Failure> {
+) -> Result<Option<AgedFootprints>, Failure> {
     core.require_connection(name).await.map_err(Failure::transient)?;
-    Ok(younger_than(core, age).await.tables_of(name))
+    let asked_at = core.monotonic();
+    let dated = younger_than(core, age).await;
+    Ok(dated.inventory.tables_of(name).map(|tables| (tables, asked_at.saturating_sub(dated.began))))
 }
 
 /// The tables of a connection, as they were at most `age` ago. A service is read by the qualified node with the lowest id, so no
 /// two nodes ever wait for each other. Whatever that node cannot supply is read here.
-async fn footprints(core: &Core, name: &ConnectionName, age: Duration) -> Result<Vec<TableFootprint>, Failure> {
-    let needs = [Shared::Connection(name.clone())].into();
-    let reader = core.ledger.read(|state| {
-        state
-            .active()
-            .map(|member| member.node)
-            .find(|&node| node < core.node && state.obstacle(node, &needs).is_none())
-    });
-    if let Some(node) = reader.filter(|_| !depends_on_host(&core.config.connections[name])) {
-        match observing::ask(core, node, &ObserveCall::Footprints(name.clone(), age), MAX_AGE).await {
-            Ok(Ok(Some(tables))) => return Ok(tables),
-            answer => tracing::info!(%name, ?answer, "this node reads the locations of tables itself"),
+async fn footprints(core: &Core, name: &ConnectionName, age: Duration) -> Result<AgedFootprints, Failure> {
+    // A reader answers after it has read all of its connections, so a mount that hangs there would hold this node up too.
+    let needs = core.config.connections.keys().cloned().map(Shared::Connection).collect();
+    let reader_in = |state: &State| {
+        let mut nodes = state.active().map(|member| member.node);
+        nodes.find(|&node| node < core.node && state.obstacle(node, &needs).is_none())
+    };
+    if !depends_on_host(&core.config.connections[name])
+        && let Some(node) = core.ledger.read(reader_in)
+    {
+        let call = ObserveCall::Footprints(name.clone(), age);
+        tokio::select! {
+            biased;
+            answer = observing::ask::<Option<AgedFootprints>>(core, node, &call, MAX_AGE) => match answer {
+                Ok(Ok(Some(tables))) => return Ok(tables),
+                answer => tracing::info!(%name, ?answer, "this node reads the locations of tables itself"),
+            },
+            () = until(core, |state| reader_in(state) != Some(node)) => {}
         }
     }
-    core.act(|plane| plane.footprints(name.clone())).await
+    Ok((core.act(|plane| plane.footprints(name.clone())).await?, Duration::ZERO))
 }
 
-async fn read(core: &Core, age: Duration) -> Inventory {
+async fn read(core: &Core, age: Duration) -> DatedInventory {
+    let asked_at = core.monotonic();
+    let mut began = asked_at;
     let mut tables = Vec::new();
     let mut views = Vec::new();
     for (name, connection) in &core.config.connections {
@@ -130,7 +143,10 @@ async fn read(core: &Core, age: Duration) -> Inventory {
     inventory.views.extend(views);
     for (name, tables) in connections {
         match tables {
-            Ok(tables) => tables.into_iter().for_each(|table| inventory.add_table(&name, table)),
+            Ok((tables, age)) => {
+                began = began.min(asked_at.saturating_sub(age));
+                tables.into_iter().for_each(|table| inventory.add_table(&name, table));
+            }
             Err(problem) => inventory.gaps.push((InventoryGap::Connection(name), problem)),
         }
     }
@@ -144,5 +160,5 @@ async fn read(core: &Core, age: Duration) -> Inventory {
         }
     }
     tracing::info!("read the locations of all tables");
-    inventory
+    DatedInventory { began, ended: core.monotonic(), inventory: Arc::new(inventory) }
 }

@@ -219,6 +219,26 @@ fn a_second_node_lists_even_a_source_in_a_store_for_the_final_proof() {
 }
 
 #[test]
+fn a_shared_inventory_keeps_the_age_that_it_had_on_its_reader() {
+    simulate(async {
+        let company = cutover_from_store().await;
+        finish_cutover(&company.sites[0]).await;
+        sleep(SEVERAL_POLLS).await;
+        let reader = company.sites.iter().min_by_key(|site| site.node.id()).unwrap();
+        let other = company.sites.iter().max_by_key(|site| site.node.id()).unwrap();
+        let advice_since = |since: u64| format!("/v1/migrations/db.a/retirement?since={since}");
+        let first = reader.clock.wall_millis();
+        reader.get(&advice_since(first)).await;
+        sleep(Duration::from_secs(20)).await;
+        other.get(&advice_since(first - 5_000)).await;
+
+        let before = company.world.calls(Call::Select);
+        other.get(&advice_since(first + 10_000)).await;
+        assert_eq!(company.world.calls(Call::Select) - before, 1 + 2, "the source again, and the lake on both nodes");
+    });
+}
+
+#[test]
 fn nodes_share_the_inventory_of_a_store_but_each_reads_its_own_mounts() {
     simulate(async {
         let mut company = cutover_from_store().await;
