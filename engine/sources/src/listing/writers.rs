@@ -81,9 +81,11 @@ impl Walk<'_> {
         }
         let (staged, modified_at) = match staged_at(self.roots.places(), &self.tree, path, values) {
             Ok(found) => found,
-            // Jobs keep their staging folders private. Nothing shows that such a job has ended, so it counts as running.
+            // Jobs keep their staging folders private. The folder's own time then tells a running job from a dead one.
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                (BTreeSet::from([values.to_vec()]), UNIX_EPOCH.elapsed().map_or(0, |now| now.as_secs() * 1_000))
+                let own_nanos = self.tree.modified_nanos(path).ok().filter(|nanos| *nanos > 0);
+                let now = UNIX_EPOCH.elapsed().map_or(0, |now| now.as_secs() * 1_000);
+                (BTreeSet::from([values.to_vec()]), own_nanos.map_or(now, |nanos| nanos / 1_000_000))
             }
             Err(error) => return self.findings.add(unreadable(path, &error)),
         };
