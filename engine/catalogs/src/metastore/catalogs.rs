@@ -45,13 +45,8 @@ impl Session {
         let [first, _, ..] = names else { return Ok(Vec::new()) };
         let names = list(TType::String, names.iter().map(|name| text(&name.table)));
         let request = [(1, tables_request(&first.database, names, catalog))];
-        let answer = self.call("get_table_objects_by_name_req", &request, None, TType::Struct, |input| {
+        self.call("get_table_objects_by_name_req", &request, None, TType::Struct, |input| {
             wire::one_field(input, (1, TType::List), |input| wire::list(input, TType::Struct, objects::table))
-        });
-        match answer {
-            // The call came with Hive 2.3, and one table can make it fail for all.
-            Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => Ok(Vec::new()),
-            answer => answer,
-        }
+        })
     }
 }
