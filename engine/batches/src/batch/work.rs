@@ -13,7 +13,8 @@ use skein_engine_storage::progress::ReadProgress;
 use skein_engine_storage::threads::lock;
 use skein_expr::{Expression, Kind};
 use skein_model::connection::LegacyEngine;
-use skein_model::data_plane::{BatchRequest, Failure, FileReadings};
+use skein_model::data_plane::{BatchRequest, BatchResult, Failure, FileReadings, StagedFile};
+use skein_model::evidence::{BatchEvidence, RuleCheck};
 use skein_model::plan::{Batch, BatchKind, Origin, Plan};
 
 use super::codecs::IdleCodecs;
@@ -150,6 +151,16 @@ impl<'a> Work<'a> {
     #[must_use]
     pub fn plan(&self) -> &'a Plan {
         &self.request.plan
+    }
+
+    /// The result of a batch that wrote only scratch files, which belong to no source partition.
+    pub(crate) fn scratch_result(&self, files: Vec<StagedFile>, rules: Vec<RuleCheck>) -> BatchResult {
+        BatchResult {
+            files,
+            follow: self.plan().follow.as_ref().map(|_| Vec::new()),
+            evidence: BatchEvidence { rules, ..BatchEvidence::default() },
+            ..BatchResult::default()
+        }
     }
 
     /// The batch's kind.

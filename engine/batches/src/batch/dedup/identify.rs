@@ -11,7 +11,7 @@ use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_rows::transform::{Transform, unbroken};
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
-use skein_model::evidence::{BatchEvidence, RuleCheck};
+use skein_model::evidence::RuleCheck;
 
 use super::identity::KeyColumns;
 use super::identity_files::IdentityFiles;
@@ -63,12 +63,7 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
         holds: kept == identified,
         found: format!("{identified} identities"),
     };
-    Ok(BatchResult {
-        files,
-        follow: work.plan().follow.as_ref().map(|_| Vec::new()),
-        evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },
-        ..BatchResult::default()
-    })
+    Ok(work.scratch_result(files, vec![check]))
 }
 
 pub(super) struct Identifier<'a> {

@@ -72,7 +72,7 @@ pub(crate) fn identify_matches(work: &Work<'_>, ranges: u32) -> Result<BatchResu
     if batch.sends.is_none() && work.request.batch.batch.0 == 0 {
         files.extend(work.request.prior.iter().cloned());
     }
-    Ok(BatchResult { files, follow: work.plan().follow.as_ref().map(|_| Vec::new()), ..BatchResult::default() })
+    Ok(work.scratch_result(files, Vec::new()))
 }
 
 /// Gives the source's keys to `take`, as many ranges at a time as fit into memory.

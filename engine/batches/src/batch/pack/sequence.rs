@@ -23,7 +23,7 @@ const CUTS_PER_SHARE: u64 = 16;
 
 pub(super) fn merge_into_run(work: &Work<'_>, pack: Pack, staged: &[&StagedFile]) -> Result<BatchResult, Failure> {
     let target = &work.plan().target;
-    let mut result = BatchResult { follow: work.plan().follow.as_ref().map(|_| Vec::new()), ..BatchResult::default() };
+    let mut result = work.scratch_result(Vec::new(), Vec::new());
     let input = UnitRuns::open(work, pack, staged)?;
     let step_rows = input.rows() / staged.len().max(1) as u64 / CUTS_PER_SHARE;
     let Some(share) = input.share(step_rows.max(1)) else { return Ok(result) };

@@ -8,7 +8,7 @@
 
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{BatchResult, Failure};
-use skein_model::evidence::{BatchEvidence, RuleCheck};
+use skein_model::evidence::RuleCheck;
 use skein_model::problem::{Code, Problem};
 
 use super::distinct::distinct;
@@ -55,12 +55,7 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let mut check = outcome.keys.check(work, &range.question);
     let file = outcome.duplicates.finish(work, number)?;
     check.holds &= file.as_ref().map_or(0, |file| file.rows) == outcome.keys.duplicates as u64;
-    Ok(BatchResult {
-        follow: work.plan().follow.as_ref().map(|_| Vec::new()),
-        files: file.into_iter().collect(),
-        evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },
-        ..BatchResult::default()
-    })
+    Ok(work.scratch_result(file.into_iter().collect(), vec![check]))
 }
 
 /// The identities of a range, and what is asked about them.

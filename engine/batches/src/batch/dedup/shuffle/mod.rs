@@ -10,7 +10,7 @@ mod writer;
 
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{BatchResult, Failure};
-use skein_model::evidence::{BatchEvidence, RuleCheck};
+use skein_model::evidence::RuleCheck;
 
 use crate::batch::work::Work;
 pub(crate) use reader::{Section, incomplete};
@@ -36,12 +36,7 @@ pub(crate) fn shuffle(work: &Work<'_>) -> Result<BatchResult, Failure> {
         holds: read == written,
         found: format!("{} records with the checksum {:016x}", written.records, written.sum),
     };
-    Ok(BatchResult {
-        files: vec![file],
-        follow: work.plan().follow.as_ref().map(|_| Vec::new()),
-        evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },
-        ..BatchResult::default()
-    })
+    Ok(work.scratch_result(vec![file], vec![check]))
 }
 
 /// For a record that has the checksum with which it was written, but not the form that its reader expects.
