@@ -16,13 +16,14 @@ mod witness_query;
 #[cfg(test)]
 mod witness_tests;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use skein_engine_storage::blocking::blocking_on;
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::io_runtime::IoRuntime;
+use skein_engine_storage::threads::lock;
 use skein_model::connection::{HiveServer2, LegacyEngine};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{Failure, WitnessRequest};
@@ -84,7 +85,7 @@ impl LegacyServer {
             });
             let error = match answer.await? {
                 Ok(answer) => {
-                    *self.silence() = None;
+                    *lock(&self.silence) = None;
                     return Ok(answer);
                 }
                 Err(error @ ServerError::Silent { .. }) => error,
@@ -126,7 +127,7 @@ impl LegacyServer {
         if self.config.engine.is_some() {
             return self.config.engine;
         }
-        let mut known = self.engine.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = lock(&self.engine);
         if let Some((at, engine)) = *known
             && at.elapsed() < BELIEVED
         {
@@ -185,20 +186,16 @@ impl LegacyServer {
         Ok(Answer { engine, version, query: first, queries, facts })
     }
 
-    fn silence(&self) -> std::sync::MutexGuard<'_, Option<Silence>> {
-        self.silence.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn note(&self, error: ServerError) {
         let now = Instant::now();
-        let mut silence = self.silence();
+        let mut silence = lock(&self.silence);
         let since = silence.as_ref().map_or(now, |silence| silence.since);
         *silence = Some(Silence { since, tried: now, error });
     }
 
     /// Why nobody is asked any more: others tried in vain for long enough, and the last one a moment ago.
     fn given_up(&self, limit: Duration) -> Option<ServerError> {
-        let silence = self.silence();
+        let silence = lock(&self.silence);
         let silence = silence.as_ref()?;
         (silence.since.elapsed() >= limit && silence.tried.elapsed() < LONGEST_PAUSE).then(|| silence.error.clone())
     }

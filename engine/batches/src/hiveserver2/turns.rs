@@ -1,8 +1,9 @@
 //! Who may ask now: so many at once on one connection, the others in the order in which they came.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use skein_engine_storage::threads::lock;
 use tokio::sync::oneshot;
 
 /// The turns of one connection.
@@ -31,7 +32,7 @@ impl Turns {
     pub(super) async fn take(&self, most: u32) -> Turn {
         let called = {
             let (call, called) = oneshot::channel();
-            let mut state = self.state();
+            let mut state = lock(&self.0);
             state.waiting.push_back(Waiting { most: most.max(1), call });
             self.give(&mut state);
             called
@@ -51,10 +52,6 @@ impl Turns {
             }
         }
     }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Turn {
@@ -67,7 +64,7 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         let Some(turns) = self.0.take() else { return };
-        let mut state = turns.state();
+        let mut state = lock(&turns.0);
         state.running -= 1;
         turns.give(&mut state);
     }
