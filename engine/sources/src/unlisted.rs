@@ -6,9 +6,8 @@ use skein_engine_storage::places::object;
 use skein_model::omission::{Omission, OmissionKind};
 
 use super::findings::Findings;
-use super::listing::{MAX_DETAILED_FILES, kind_of_hidden_file};
+use super::listing::{MAX_DETAILED_FILES, is_marker};
 use super::location::Roots;
-use super::location::tree::FOLDER_MARK;
 
 /// The paths below `table` of the files that are neither markers, nor in one of the format's `own_folders`, nor `is_listed`.
 /// A folder that cannot be listed is entered in the list of omissions, because the table's rows do not depend on it.
@@ -27,10 +26,8 @@ pub(super) fn below(
     let is_own = |path: &Path| own_folders.iter().any(|folder| path.starts_with(table.join(folder)));
     let mut take = |path: &Path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let is_marker =
-            name.ends_with(FOLDER_MARK) || name.starts_with(['.', '_']) && kind_of_hidden_file(&name).is_none();
         let below = relative(path);
-        if !is_marker && !is_own(path) && !is_listed(&below) {
+        if !is_marker(&name) && !is_own(path) && !is_listed(&below) {
             unlisted.push(below);
         }
     };

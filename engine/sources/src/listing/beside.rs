@@ -9,10 +9,9 @@ use skein_model::ids::TableName;
 use skein_model::omission::{Omission, OmissionKind, Omissions};
 use skein_model::problem::{Code, Problem};
 
-use super::kind_of_hidden_file;
+use super::unread::is_marker;
 use crate::location::layout::readable_side_file;
 use crate::location::side_files::{SideFile, UnfinishedExport};
-use crate::location::tree::FOLDER_MARK;
 
 const ADVICE: &str =
     "to migrate a data file, move it into a folder of its own, or read its folder with --layout database";
@@ -47,9 +46,7 @@ impl BesideTables {
                 let name = entry.name.to_string_lossy();
                 let is_known = of_tables.contains(path) || folders.contains(path) || description == Some(path);
                 let is_empty = || places.entries(path).is_ok_and(|inside| inside.is_empty());
-                let is_marker =
-                    name.ends_with(FOLDER_MARK) || name.starts_with(['.', '_']) && kind_of_hidden_file(&name).is_none();
-                if is_known || is_marker || entry.folder && is_empty() {
+                if is_known || is_marker(&name) || entry.folder && is_empty() {
                     continue;
                 }
                 let relative = path.strip_prefix(root).unwrap_or(path).display();

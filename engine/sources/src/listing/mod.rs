@@ -51,7 +51,7 @@ pub(super) use leftovers::streaming::SINK_LOG;
 use lists::Lists;
 pub(super) use lists::manifest_text;
 use transactional::AcidFiles;
-pub(super) use unread::kind_of_hidden_file;
+pub(super) use unread::is_marker;
 
 /// Most data files of a Hive table. Its owner holds their encoded list.
 pub(super) const MAX_FILES: usize = 4_000_000;

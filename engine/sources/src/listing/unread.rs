@@ -88,8 +88,13 @@ impl Walk<'_> {
     }
 }
 
+/// Whether the name is that of a folder's mark, or of a hidden file that is known to hold no rows.
+pub(crate) fn is_marker(name: &str) -> bool {
+    name.ends_with(FOLDER_MARK) || name.starts_with(['.', '_']) && kind_of_hidden_file(name).is_none()
+}
+
 /// The kind of entry for a file whose name begins with `_` or `.`. None if the file is known to hold no rows.
-pub(crate) fn kind_of_hidden_file(name: &str) -> Option<OmissionKind> {
+fn kind_of_hidden_file(name: &str) -> Option<OmissionKind> {
     // `._NAME` holds the attributes that macOS keeps for `NAME`.
     if is_known_marker(name) || name.starts_with("._") || name.ends_with(FOLDER_MARK) {
         None

@@ -14,7 +14,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::transactional::{AcidState, BucketFile, Folder, FolderKind};
 
 use self::choice::{Uncertain, choose};
-use super::{Found, Walk};
+use super::{Found, Walk, path_below};
 use crate::description::known::keepers::COPY_TO_PLAIN;
 use crate::location::tree::Tree;
 use crate::location::{OrUnreadable, unreadable};
@@ -51,10 +51,6 @@ pub(crate) fn refusal(place: &str, why: impl Into<String>, next: &str) -> Proble
     Problem::new(Code::LayoutUnsupported, format!("The transactional table cannot be read at {place:?}"), why, next)
 }
 
-fn below(relative: &str, name: &str) -> String {
-    if relative.is_empty() { name.to_owned() } else { format!("{relative}/{name}") }
-}
-
 impl Walk<'_> {
     /// Lists the partition in `path`, which has `names`.
     pub(super) fn transactional(
@@ -77,7 +73,7 @@ impl Walk<'_> {
         })?;
         let acid = &mut self.listing.acid;
         acid.transactions.extend(folders.iter().map(|folder| folder.transaction));
-        acid.uncommitted.extend(choice.uncommitted.iter().map(|folder| below(relative, &folder.name)));
+        acid.uncommitted.extend(choice.uncommitted.iter().map(|folder| path_below(relative, &folder.name)));
         let originals: Vec<OsString> = names.into_iter().filter(|name| folder_named(name).is_none()).collect();
         let is_reserved =
             |name: &&str| ["base_", "delta_", "delete_delta_"].iter().any(|start| name.starts_with(start));
@@ -85,7 +81,7 @@ impl Walk<'_> {
         if let Some(name) = reserved.find(|name| self.tree.is_folder(&path.join(name))) {
             let why = "its name begins as that of a base or a delta, and does not go on with write ids";
             return Err(refusal(
-                &below(relative, name),
+                &path_below(relative, name),
                 why,
                 "Move it out of the table's folder if Hive did not write it",
             ));
@@ -102,7 +98,7 @@ impl Walk<'_> {
             self.assign_roles(state, None, files)?;
         }
         for folder in choice.base.into_iter().chain(choice.deltas) {
-            let (path, relative) = (path.join(&folder.name), below(relative, &folder.name));
+            let (path, relative) = (path.join(&folder.name), path_below(relative, &folder.name));
             let names = self.tree.open(self.roots.places(), &path).and_then(|()| self.tree.names(&path));
             let names = names.or_unreadable(&path)?;
             if names.iter().any(|name| name.to_string_lossy().ends_with(SIDE_FILE)) {
