@@ -197,9 +197,13 @@ impl TextAccount {
 }
 
 fn is_name(key: &str) -> bool {
-    key.len() <= MAX_KEY_BYTES
-        && key.starts_with(|first: char| !first.is_ascii_digit())
-        && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+    key.len() <= MAX_KEY_BYTES && is_identifier(key)
+}
+
+/// Whether the name can be written in the text of a struct's type.
+pub(super) fn is_identifier(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }
 
 /// The members of a JSON object that columns, or the fields of a struct, have taken.

@@ -15,6 +15,7 @@ use skein_model::shown::form;
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, MAX_TYPE_DEPTH, StructField};
 
 use super::values::{self, Numeral};
+use crate::text::account::is_identifier;
 use crate::text::json::tree::{Json, Members};
 pub(super) use hints::is_null_word;
 pub use json_strings::JsonStrings;
@@ -417,10 +418,4 @@ impl SeenFields {
     pub fn columns(&self, notes: &mut Vec<TextNote>) -> Vec<(String, DataType)> {
         self.names.iter().zip(&self.values).map(|(name, seen)| (name.clone(), seen.data_type(name, 0, notes))).collect()
     }
-}
-
-/// Whether the name can be written in the text of a struct's type.
-fn is_identifier(name: &str) -> bool {
-    name.starts_with(|first: char| !first.is_ascii_digit())
-        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }
