@@ -10,7 +10,7 @@ use skein_model::hash::Hash256;
 use super::{Contents, Differences, ListedFile, ReadManifest, compare_files, partition_read, read_file};
 use crate::iceberg::schema::TableShape;
 use crate::iceberg::table::{
-    entries_of, has_columns, manifests_of, metadata_at, partition_of, reading_manifests, spelt, updated,
+    entries_of, has_columns, manifests_of, metadata_at, partition_of, reading_manifests, spelt, summary_count, updated,
 };
 
 fn by_path(manifests: &[ManifestFile]) -> BTreeMap<&String, &ManifestFile> {
@@ -84,8 +84,7 @@ pub(super) fn read_round(
             .sum()
     };
     let kept = rows(&before).saturating_sub(request.removed.iter().map(|file| file.rows).sum());
-    let summary = metadata.current_snapshot().map(|snapshot| &snapshot.summary().additional_properties);
-    let total = summary.and_then(|summary| summary.get("total-records")?.parse::<u64>().ok());
+    let total = summary_count(&metadata, "total-records");
     if total != Some(rows(&after)) {
         differences.add(format!("{list}: its manifests have {} rows, and its summary says {total:?}", rows(&after)));
     }

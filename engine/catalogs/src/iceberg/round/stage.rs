@@ -23,7 +23,9 @@ use crate::iceberg::read::may_contain;
 use crate::iceberg::schema::TableShape;
 use crate::iceberg::stage::{self, Footers, Pending};
 use crate::iceberg::statistics::FileStatistics;
-use crate::iceberg::table::{entries_of, manifests_of, metadata_at, partition_of, reading_manifests, spelt, updated};
+use crate::iceberg::table::{
+    entries_of, manifests_of, metadata_at, partition_of, reading_manifests, spelt, summary_count, updated,
+};
 use crate::iceberg::{distinct, value};
 
 /// Manifests with fewer than half of the files that they may hold are merged when there are so many.
@@ -278,11 +280,9 @@ fn summary(
         removed.iter().fold((0, 0), |(rows, bytes), file| (rows + file.rows, bytes + file.bytes));
     let rows =
         |manifest: &ManifestFile| manifest.added_rows_count.unwrap_or(0) + manifest.existing_rows_count.unwrap_or(0);
-    let parent = metadata.current_snapshot().map(|parent| &parent.summary().additional_properties);
-    let bytes = parent.and_then(|summary| summary.get("total-files-size")?.parse::<u64>().ok());
+    let bytes = summary_count(metadata, "total-files-size");
     let manifests = manifests.iter().filter(|manifest| manifest.content == ManifestContentType::Data);
-    let as_before =
-        |name: &'static str| (name, parent.and_then(|summary| summary.get(name)?.parse().ok()).unwrap_or(0));
+    let as_before = |name: &'static str| (name, summary_count(metadata, name).unwrap_or(0));
     let counts = [
         ("added-data-files", added.files),
         ("added-records", added.rows),

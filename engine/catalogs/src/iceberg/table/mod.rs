@@ -159,6 +159,11 @@ pub fn spelt(files: &Files, location: &str) -> String {
     table_place(location).map_or_else(|_| location.to_owned(), |place| files.published(&place))
 }
 
+/// A number in the summary of the table's current snapshot.
+pub(super) fn summary_count(metadata: &TableMetadata, name: &str) -> Option<u64> {
+    metadata.current_snapshot()?.summary().additional_properties.get(name)?.parse().ok()
+}
+
 /// Whether a table has the planned columns in their order, whatever their comments say.
 pub(super) fn has_columns(table: &Schema, shape: &super::schema::TableShape) -> bool {
     fn without_comments(value: &mut Value) {
