@@ -73,7 +73,7 @@ fn histories() -> impl Iterator<Item = History> {
 }
 
 async fn open_leader(host: &MemoryHost, link: &Arc<Link>) -> Registry {
-    Ledger::open_with(&env(host), small(), Peers::through(link.clone())).await.unwrap()
+    Ledger::open_watched(&env(host), small(), Peers::through(link.clone()), Vec::new()).await.unwrap()
 }
 
 /// Waits until the follower has the leader's state, or has stopped. Returns whether it has the state.

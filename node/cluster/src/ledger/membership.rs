@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use openraft::error::{ClientWriteError, RaftError};
-use openraft::{BasicNode, ChangeMembers};
+use openraft::{BasicNode, ChangeMembers, RaftMetrics};
 use skein_ledger::fold::Fold;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
@@ -50,6 +50,12 @@ pub struct RaftView {
     pub quorum_silent_millis: Option<u64>,
 }
 
+/// See [`RaftView::voter_sets`].
+pub(super) fn voter_sets(seen: &RaftMetrics<u64, BasicNode>) -> Vec<BTreeSet<NodeId>> {
+    let sets = seen.membership_config.membership().get_joint_config().iter();
+    sets.map(|set| set.iter().copied().map(NodeId).collect()).collect()
+}
+
 /// Future voters that hold the documents.
 #[derive(Debug)]
 pub struct PreparedVoters {
@@ -65,13 +71,12 @@ impl<F: Fold> Ledger<F> {
         let metrics = self.0.raft.metrics();
         let seen = metrics.borrow();
         let membership = &seen.membership_config;
-        let sets = membership.membership().get_joint_config().iter();
         let matched = seen.replication.iter().flatten();
         RaftView {
             leader: seen.current_leader.map(NodeId),
             term: seen.current_term,
             voters: membership.voter_ids().map(NodeId).collect(),
-            voter_sets: sets.map(|set| set.iter().copied().map(NodeId).collect()).collect(),
+            voter_sets: voter_sets(&seen),
             learners: membership.membership().learner_ids().map(NodeId).collect(),
             matched: matched.map(|(node, log)| (NodeId(*node), log.map_or(0, |log| log.index))).collect(),
             last_log: seen.last_log_index.unwrap_or_default(),

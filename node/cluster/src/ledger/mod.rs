@@ -119,19 +119,13 @@ impl<F: Fold> Ledger<F> {
     /// When the storage does not open or is damaged, when identity and ledger do not belong together, or when
     /// no leader is found in time.
     pub async fn open(env: &Env, config: LedgerConfig) -> Result<Self, LedgerError> {
-        Self::open_with(env, config, Peers::alone()).await
+        Self::open_watched(env, config, Peers::alone(), Vec::new()).await
     }
 
     /// Opens the ledger of a node that has peers. One that joined, or that has other voters beside it, is returned
     /// before it has heard of them: its state is what it had when it stopped.
     ///
-    /// # Errors
-    /// As for [`Ledger::open`].
-    pub async fn open_with(env: &Env, config: LedgerConfig, peers: Arc<Peers>) -> Result<Self, LedgerError> {
-        Self::open_watched(env, config, peers, Vec::new()).await
-    }
-
-    /// The same, with some who look at every applied proposal, one after the other, those of earlier starts that are replayed too.
+    /// The `witnesses` see every applied proposal in turn, including those of earlier starts that are replayed.
     ///
     /// # Errors
     /// As for [`Ledger::open`].

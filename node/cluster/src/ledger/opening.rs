@@ -18,6 +18,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::blobs::{HOLDERS, Holders};
 use super::envelope::Envelopes;
+use super::membership::voter_sets;
 use super::proposals::funnel::LogAppender;
 use super::proposals::gate::DocumentGate;
 use super::proposals::proposer::{Proposer, Way};
@@ -112,9 +113,7 @@ async fn start<F: Fold>(
         // A learner that never said where it is cannot take anything.
         let reachable = learners.filter(|learner| *learner == node || known.address(*learner).is_some());
         let helpers = reachable.take(HOLDERS.saturating_sub(voters.len())).collect();
-        let sets = seen.membership_config.membership().get_joint_config().iter();
-        let voter_sets = sets.map(|set| set.iter().copied().map(NodeId).collect()).collect();
-        Holders { voters, voter_sets, helpers }
+        Holders { voters, voter_sets: voter_sets(&seen), helpers }
     };
     let blobs = Blobs::new(
         store.clone(),

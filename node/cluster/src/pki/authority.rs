@@ -54,8 +54,7 @@ impl Authority {
         let serial = serial(entropy);
         let mut params = CertificateParams::default();
         let name = format!("Skein fleet {}", &Hash256::of(&serial).to_string()[..8]);
-        params.distinguished_name = DistinguishedName::new();
-        params.distinguished_name.push(DnType::CommonName, name);
+        params.distinguished_name = common_name(name);
         params.serial_number = Some(SerialNumber::from_slice(&serial));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
@@ -146,8 +145,7 @@ impl Authority {
     /// When the request is not one, or signing fails.
     pub fn sign(&self, csr: &[u8], node: NodeId, entropy: &dyn Entropy, now_millis: u64) -> Result<Signed, PkiError> {
         let mut params = CertificateParams::new(vec![server_name(node)]).map_err(PkiError::making)?;
-        params.distinguished_name = DistinguishedName::new();
-        params.distinguished_name.push(DnType::CommonName, format!("Skein node {node}"));
+        params.distinguished_name = common_name(format!("Skein node {node}"));
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         self.certify(csr, params, entropy, now_millis)
     }
@@ -164,8 +162,7 @@ impl Authority {
         now_millis: u64,
     ) -> Result<Signed, PkiError> {
         let mut params = CertificateParams::new(names.to_vec()).map_err(PkiError::making)?;
-        params.distinguished_name = DistinguishedName::new();
-        params.distinguished_name.push(DnType::CommonName, "Skein API");
+        params.distinguished_name = common_name("Skein API".to_owned());
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         self.certify(csr, params, entropy, now_millis)
     }
@@ -190,6 +187,12 @@ impl Authority {
         let signed = params.signed_by(&request.public_key, &self.issuer).map_err(PkiError::making)?;
         Ok(Signed { chain: format!("{}{}", signed.pem(), self.pem), ca: self.pem.clone() })
     }
+}
+
+fn common_name(name: String) -> DistinguishedName {
+    let mut subject = DistinguishedName::new();
+    subject.push(DnType::CommonName, name);
+    subject
 }
 
 fn serial(entropy: &dyn Entropy) -> [u8; SERIAL_BYTES] {

@@ -14,6 +14,7 @@ use tokio::sync::{OwnedRwLockReadGuard, RwLock, RwLockWriteGuard, watch};
 
 use super::funnel::Missed;
 use crate::ledger::Blobs;
+use crate::ledger::membership::voter_sets;
 
 /// Keeps the voters unchanged until it is dropped.
 pub(crate) type Admission = OwnedRwLockReadGuard<()>;
@@ -59,8 +60,6 @@ impl DocumentGate {
     /// The term and the sets of voters, if this node leads.
     fn leadership(&self) -> Option<(u64, Vec<BTreeSet<NodeId>>)> {
         let seen = self.raft.borrow();
-        let sets = seen.membership_config.membership().get_joint_config().iter();
-        let sets = sets.map(|set| set.iter().copied().map(NodeId).collect()).collect();
-        (seen.current_leader == Some(seen.id)).then_some((seen.current_term, sets))
+        (seen.current_leader == Some(seen.id)).then(|| (seen.current_term, voter_sets(&seen)))
     }
 }
