@@ -71,8 +71,7 @@ pub(crate) async fn preview(Visit(api, visitor): Visit, fields: Fields) -> Page 
     let request = match fields.one("which") {
         "all" => PreviewRequest { action, migrations: Vec::new(), filter: Some(filter) },
         _ => {
-            let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is not a migration")));
-            let migrations = fields.all("chosen").map(id).collect::<Result<Vec<_>, _>>()?;
+            let migrations = fields.chosen_migrations()?;
             if migrations.is_empty() {
                 let next = "go back and tick some, or choose all that match";
                 return Err(ApiError::invalid("the form", "nothing is ticked", next));

@@ -294,8 +294,7 @@ fn asked(fields: &Fields, all: bool) -> Result<QuarantineRequest, ApiError> {
         };
         return Ok(QuarantineRequest { filter: Some(filter), reason, ..QuarantineRequest::default() });
     }
-    let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is not a migration")));
-    let migrations = fields.all("chosen").map(id).collect::<Result<Vec<MigrationId>, ApiError>>()?;
+    let migrations = fields.chosen_migrations()?;
     if migrations.is_empty() {
         return Err(ApiError::invalid("the request", "no migration is ticked", "go back and tick some"));
     }

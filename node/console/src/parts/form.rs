@@ -1,6 +1,7 @@
 //! What a browser's form says, field by field. A name may come several times, which the usual decoders do not give.
 
 use maud::{Markup, html};
+use skein_model::ids::MigrationId;
 use skein_node_api::error::ApiError;
 use std::fmt::Display;
 
@@ -29,6 +30,12 @@ impl Fields {
     /// All values of a name.
     pub(crate) fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
         self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.as_str())
+    }
+
+    /// The migrations that are ticked.
+    pub(crate) fn chosen_migrations(&self) -> Result<Vec<MigrationId>, ApiError> {
+        let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is not a migration")));
+        self.all("chosen").map(id).collect()
     }
 
     /// The lines of a text area that are not blank.

@@ -76,12 +76,7 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
 }
 
 pub async fn plan(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<PlannedDataset> {
-    let (plan, refusal) = documents(&api, &caller.rights, &name)?;
-    let planned = match (plan, refusal) {
-        (Some(hash), _) => Planned::Ready(Box::new(drift::plan_in_force(&api.core, hash).await?)),
-        (None, Some(hash)) => Planned::Refused(api.core.document::<Refusal>("the refusal", hash).await?),
-        (None, None) => return Err(unplanned(&name)),
-    };
+    let planned = planned(&api, &caller.rights, &name).await?.ok_or_else(|| unplanned(&name))?;
     let mut planned = shown(planned);
     // These fields are not part of the API.
     if let Planned::Ready(plan) = &mut planned.planned {
@@ -133,8 +128,17 @@ fn seen(api: &Api, caller: &Caller, name: &str) -> Result<Migration, ApiError> {
     api.core.ledger.read(|state| named(state, &caller.rights, name).cloned())
 }
 
+/// A migration's plan in force, or its refusal. `None` before it has either. It must pass through [`serve_plan`].
+pub async fn planned(api: &Api, rights: &Rights, name: &str) -> Result<Option<Planned>, ApiError> {
+    Ok(match documents(api, rights, name)? {
+        (Some(hash), _) => Some(Planned::Ready(Box::new(drift::plan_in_force(&api.core, hash).await?))),
+        (None, Some(hash)) => Some(Planned::Refused(api.core.document::<Refusal>("the refusal", hash).await?)),
+        (None, None) => None,
+    })
+}
+
 /// The blobs of a migration's plan and refusal.
-pub fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash256>, Option<Hash256>), ApiError> {
+fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash256>, Option<Hash256>), ApiError> {
     api.core.ledger.read(|state| {
         let migration = named(state, rights, name)?.as_published();
         Ok((migration.table_plan().map(|plan| plan.hash), migration.refusal))

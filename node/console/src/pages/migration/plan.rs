@@ -3,12 +3,11 @@
 use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
-use skein_model::plan::{Plan, Planned, Refusal};
+use skein_model::plan::{Plan, Planned};
 use skein_model::shown::{self, number};
 use skein_node_api::Api;
-use skein_node_api::handlers::migrations::{self, approvals, documents};
+use skein_node_api::handlers::migrations::{self, approvals};
 use skein_node_api::handlers::plans::diffs;
-use skein_node_runtime::planning::drift;
 use skein_planner::difference::{Fate, PlanDifference, PlanPart, PlanSize, ScriptLine};
 use skein_protocol::api::{DiffGroup, PlanDiff};
 
@@ -22,16 +21,10 @@ const NAMED_PARTITIONS: usize = 100;
 
 pub(crate) async fn plan(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await?;
-    let (plan, refusal) = documents(&api, &visitor.caller.rights, &name)?;
-    let planned = match (plan, refusal) {
-        (Some(hash), _) => drift::plan_in_force(&api.core, hash).await.map(|plan| Planned::Ready(Box::new(plan))),
-        (None, Some(hash)) => api.core.document::<Refusal>("the refusal", hash).await.map(Planned::Refused),
-        (None, None) => {
-            let none = html! { p.empty { "There is no plan yet: the source is inspected first." } };
-            return Ok(subject.fixed_page(&visitor, "/plan", none));
-        }
+    let Some(planned) = migrations::planned(&api, &visitor.caller.rights, &name).await? else {
+        let none = html! { p.empty { "There is no plan yet: the source is inspected first." } };
+        return Ok(subject.fixed_page(&visitor, "/plan", none));
     };
-    let planned = planned?;
     let content = match migrations::serve_plan(&api, &visitor.caller, &name, planned).await? {
         Planned::Ready(plan) => {
             let (present, before) = approvals::plans(&api, &visitor.caller.rights, &name)?;

@@ -174,6 +174,10 @@ struct Turn<'a> {
 }
 
 impl Turn<'_> {
+    async fn tables(&self, sheet: &Sheet) -> Tables {
+        Tables::new(self.api, self.visitor, sheet, &self.fields).await
+    }
+
     /// The sheet's policy with its base. Under another name than the one that was opened, it is a new policy.
     fn edit(&self, sheet: &Sheet) -> Option<Policy> {
         let policy = sheet.policy.clone()?;
@@ -194,7 +198,7 @@ impl Turn<'_> {
 
     /// Turns what was ticked into patterns, and gives a migration without a name one.
     async fn choose(&self, sheet: &mut Sheet) {
-        let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
+        let tables = self.tables(sheet).await;
         let shown = Sheet::new(self.fields.one("document").replace("\r\n", "\n"));
         tables.choose(sheet, &self.fields, &tables::selection(&shown).unwrap_or_default());
         if let Some(first) =
@@ -255,7 +259,7 @@ impl Turn<'_> {
         let held_up = step != wanted && !is_name_taken;
         let content = match step {
             WizardPage::Tables => {
-                let tables = Tables::new(self.api, self.visitor, &sheet, &self.fields).await;
+                let tables = self.tables(&sheet).await;
                 tables::step(&sheet, &connections::rows(&self.api.core.config), &tables)
             }
             WizardPage::Rules => rules::step(&sheet, &self.known(&sheet).await, self.tried(&sheet).await),
@@ -338,11 +342,11 @@ impl Turn<'_> {
         }
         let side = html! { hx-partial hx-target="#side" { (side::side(sheet, step == WizardPage::Yaml)) } };
         if part == "tables" {
-            let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
+            let tables = self.tables(sheet).await;
             return html! { (tables::list(sheet, &tables)) (side) hx-partial hx-target="#document" hx-swap="outerHTML" { (carried(sheet)) } };
         }
         let counted = if step == WizardPage::Tables {
-            tables::changed(sheet, &Tables::new(self.api, self.visitor, sheet, &self.fields).await)
+            tables::changed(sheet, &self.tables(sheet).await)
         } else {
             html! {}
         };
@@ -389,7 +393,7 @@ impl Turn<'_> {
     }
 
     async fn known(&self, sheet: &Sheet) -> Known {
-        let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
+        let tables = self.tables(sheet).await;
         let selected = tables.selected(sheet);
         let teams = self.visitor.caller.rights.teams.as_ref().map(|teams| teams.iter().cloned().collect());
         let columns = columns::of_tables(self.api, sheet, &selected).await;
