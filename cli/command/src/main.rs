@@ -26,20 +26,14 @@ use std::process::ExitCode;
 
 use args::Arguments;
 use exit::Exit;
-use skein_terminal::Stream;
 
 fn main() -> ExitCode {
     skein_terminal::neutralise_panics();
     let arguments = match Arguments::read() {
         Ok(arguments) => arguments,
         Err(error) => {
-            // Only the help keeps its colours: an error quotes the arguments.
-            let (stream, text) = match error.use_stderr() {
-                true => (Stream::Err, skein_terminal::quoting_arguments(&error.render().to_string())),
-                false => (Stream::Out, skein_terminal::with_own_styles(&error.render().ansi().to_string())),
-            };
-            // A reader that went away is no reason to complain.
-            let _ = stream.write(&text);
+            let message = error.render();
+            skein_terminal::write_usage(error.use_stderr(), &message.to_string(), &message.ansi().to_string());
             return if error.use_stderr() { Exit::Usage } else { Exit::Success }.into();
         }
     };

@@ -30,7 +30,6 @@ use skein_engine::settings::EngineSettings;
 use skein_model::data_plane::DataPlane;
 use skein_model::glob::DatabaseScope;
 use skein_node_config::Config;
-use skein_terminal::Stream;
 
 pub use worker::worker_program;
 
@@ -154,13 +153,8 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
     let arguments = match Arguments::try_parse() {
         Ok(arguments) => arguments,
         Err(error) => {
-            // Only the help keeps its colours: an error quotes the arguments.
-            let (stream, text) = match error.use_stderr() {
-                true => (Stream::Err, skein_terminal::quoting_arguments(&error.render().to_string())),
-                false => (Stream::Out, skein_terminal::with_own_styles(&error.render().ansi().to_string())),
-            };
-            // A reader that went away is no reason to complain.
-            let _ = stream.write(&text);
+            let message = error.render();
+            skein_terminal::write_usage(error.use_stderr(), &message.to_string(), &message.ansi().to_string());
             return ExitCode::from(if error.use_stderr() { 64 } else { 0 });
         }
     };

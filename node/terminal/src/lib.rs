@@ -173,6 +173,16 @@ pub fn with_own_styles(text: &str) -> String {
     text.replace(CSI, &STYLE_MARK)
 }
 
+/// Writes a message of the argument parser. Only the help keeps its colours, because an error quotes the arguments.
+pub fn write_usage(is_error: bool, plain: &str, styled: &str) {
+    // A reader that went away is no reason to complain.
+    let _ = if is_error {
+        Stream::Err.write(&quoting_arguments(plain))
+    } else {
+        Stream::Out.write(&with_own_styles(styled))
+    };
+}
+
 /// Sends the messages of panics, which can quote input, the same way as all other text.
 pub fn neutralise_panics() {
     std::panic::set_hook(Box::new(|panic| {

@@ -43,15 +43,14 @@ pub(crate) async fn document(Visit(api, visitor): Visit, Path((name, document)):
     let call = Call(api, visitor.caller.clone());
     let path = Path(name);
     let text = match document.as_str() {
-        "migration" => migrations::show(call, path).await.and_then(|found| pretty(&found.0)),
-        "plan" => migrations::plan(call, path).await.and_then(|found| pretty(&found.0)),
-        "report" => migrations::show_report(call, path).await.and_then(|found| pretty(&found.0)),
-        "lineage" => migrations::lineage::events(call, path).await.and_then(|found| pretty(&found.0)),
+        "migration" => pretty(&migrations::show(call, path).await?.0),
+        "plan" => pretty(&migrations::plan(call, path).await?.0),
+        "report" => pretty(&migrations::show_report(call, path).await?.0),
+        "lineage" => pretty(&migrations::lineage::events(call, path).await?.0),
         other => {
             Err(ApiError::not_found(format!("the document {other}"), "ask for migration, plan, report or lineage"))
         }
-    };
-    let text = text?;
+    }?;
     Ok(([(header::CONTENT_TYPE, "application/json")], text).into_response())
 }
 
