@@ -252,7 +252,7 @@ impl<'a> MetastoreService<'a> {
             .then(|| KerberosService::of_hive(self.client, self.service_principal, self.qop))
     }
 
-    /// The addresses that can be read; [`MetastoreService::wrong`] tells of the others.
+    /// The addresses that can be parsed. The check of the configuration reports the others.
     #[must_use]
     pub fn addresses(&self) -> Vec<MetastoreAddress> {
         self.uris.iter().filter_map(|uri| uri.parse().ok()).collect()
