@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use serde_json::{Value, json};
 use skein_model::connection::{Connection, Connections};
 use skein_model::ids::{ConnectionName, TableName};
@@ -162,7 +163,7 @@ fn plain(path: &str) -> String {
         is_outside
     });
     let outside: String = outside.collect();
-    outside.split('.').filter(|part| !part.is_empty()).collect::<Vec<_>>().join(".").to_lowercase()
+    outside.split('.').filter(|part| !part.is_empty()).join(".").to_lowercase()
 }
 
 fn stamp(now: u64) -> Value {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use skein_ledger::cutover::Cutover;
 use skein_ledger::outage::Resource;
 use skein_ledger::outbox::{MessageText, Topic};
@@ -201,9 +202,8 @@ fn done(state: &State, policy: &PolicyName) -> MessageText {
     };
     let published = count(Phase::Committed) + count(Phase::Compared);
     let tables = shown::counted(published, "table");
-    let mut targets: Vec<_> = all.iter().filter(|one| one.phase.is_success()).map(|one| &one.target).collect();
-    targets.sort();
-    let mut details = some(targets.into_iter().map(ToString::to_string));
+    let targets = all.iter().filter(|one| one.phase.is_success()).map(|one| &one.target).sorted();
+    let mut details = some(targets.map(ToString::to_string));
     for (phase, what) in [(Phase::Cancelled, "Cancelled"), (Phase::RolledBack, "Rolled back")] {
         details.extend((count(phase) > 0).then(|| format!("{what}: {}", number(count(phase)))));
     }

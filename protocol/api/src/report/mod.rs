@@ -9,6 +9,7 @@ pub mod proofs;
 pub mod summary;
 mod witness;
 
+use itertools::Itertools;
 use skein_expr::window::window_sql;
 use skein_ledger::migration::{Migration, Phase, claim_of_first_commit};
 use skein_model::connection::{IcebergCatalog, IcebergTarget, is_hdfs, is_object, published};
@@ -179,7 +180,7 @@ pub fn readers(connection: &IcebergTarget, target: &TableName, metadata_location
         Some(IcebergCatalog::Glue(glue)) => {
             let given = [("region", &glue.region), ("id", &glue.catalog_id), ("endpoint", &glue.endpoint)];
             let given = given.map(|(key, value)| Some(format!("\"glue.{key}\": {}", python(value.as_ref()?))));
-            ("glue", format!("type=\"glue\", **{{{}}}", given.into_iter().flatten().collect::<Vec<_>>().join(", ")))
+            ("glue", format!("type=\"glue\", **{{{}}}", given.into_iter().flatten().join(", ")))
         }
         Some(IcebergCatalog::Sqlite(file)) => {
             let uri = format!("type=\"sql\", uri={}", python(&format!("sqlite:///{file}")));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use skein_model::anomaly::PartitionProfile;
 use skein_model::round::Partition;
 use skein_model::source::SourceColumn;
@@ -18,10 +19,9 @@ pub fn update(history: &mut Vec<PartitionProfile>, columns: &[SourceColumn], cha
     let touched: BTreeSet<&Partition> = changed.iter().map(|profile| &profile.partition).collect();
     let all = history.iter().filter(|profile| !touched.contains(&profile.partition)).chain(changed);
     let series = by_series(columns, all.filter(|profile| profile.rows > 0));
-    let mut newest: Vec<_> = series.flat_map(|series| series.into_iter().rev().take(KEPT_PER_SERIES)).collect();
-    newest.sort_by_key(|(day, _)| std::cmp::Reverse(*day));
+    let newest = series.flat_map(|series| series.into_iter().rev().take(KEPT_PER_SERIES));
     let mut cells = 0;
-    let kept = newest.into_iter().take_while(|(_, profile)| {
+    let kept = newest.sorted_by_key(|(day, _)| std::cmp::Reverse(*day)).take_while(|(_, profile)| {
         cells += profile.columns.len().max(1);
         cells <= KEPT_CELLS
     });

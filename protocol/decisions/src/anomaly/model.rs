@@ -3,6 +3,7 @@
 //! A partition is expected to be like the five earlier ones that are most like it, so weekdays and seasons find their own kind.
 //! Each deviation is measured against the largest usual one of its figure. `bench/anomalies` measures every change of a constant.
 
+use itertools::Itertools;
 use skein_model::anomaly::{ColumnProfile, MIN_HISTORY, PartitionProfile, Pattern, Signal, Statistic, ValueKind};
 
 use super::dips;
@@ -280,9 +281,7 @@ pub(super) fn limit(scores: &[f32], least: f32, share: f32) -> f32 {
 }
 
 pub(super) fn sorted(values: impl Iterator<Item = f32>) -> Vec<f32> {
-    let mut values: Vec<f32> = values.filter(|value| !value.is_nan()).collect();
-    values.sort_unstable_by(f32::total_cmp);
-    values
+    values.filter(|value| !value.is_nan()).sorted_unstable_by(f32::total_cmp).collect()
 }
 
 /// Never the greatest of several values, so that no partition sets its own scale.

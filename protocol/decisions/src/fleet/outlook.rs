@@ -4,6 +4,7 @@
 //! node, at once after a start too. Work is counted in planned seconds of one slot, so tables of different sizes can be
 //! compared; the pace says how many of them really get through in a second. Not here: what waits for a person.
 
+use itertools::Itertools;
 use skein_ledger::entry::PlanSummary;
 use skein_ledger::migration::{Migration, Phase};
 
@@ -153,8 +154,7 @@ fn work(plan: &PlanSummary) -> f64 {
 
 /// For how long at least one of the steps ran: the time in which everything waited for a person says nothing of the pace.
 fn busy_millis(steps: &[Step]) -> u64 {
-    let mut spans: Vec<(u64, u64)> = steps.iter().map(|step| (step.from, step.to)).collect();
-    spans.sort_unstable();
+    let spans = steps.iter().map(|step| (step.from, step.to)).sorted_unstable();
     let (mut busy, mut end) = (0, 0);
     for (from, to) in spans {
         busy += to.saturating_sub(from.max(end));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::paged::SectionOutline;
+use itertools::Itertools;
 use skein_model::pages::PageRef;
 
 /// The outlines that were used last, by their pages. A page's content never changes, so no entry is ever out of date.
@@ -36,8 +37,7 @@ impl OutlineCache {
         if self.bytes <= most_bytes {
             return;
         }
-        let mut by_use: Vec<(u64, PageRef)> = self.outlines.iter().map(|(page, (used, _))| (*used, *page)).collect();
-        by_use.sort_unstable();
+        let by_use = self.outlines.iter().map(|(page, (used, _))| (*used, *page)).sorted_unstable();
         for (_, page) in by_use {
             if self.bytes <= most_bytes / 4 * 3 {
                 break;

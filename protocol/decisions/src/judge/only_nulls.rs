@@ -3,6 +3,7 @@
 //! In: a plan, the table's evidence. Out: the difference that pauses the migration, and what people can do. A wrong type in a
 //! description looks like this: every row is there, every sum is right, and a column is empty.
 
+use itertools::Itertools;
 use skein_model::evidence::{ColumnEvidence, Difference, DifferenceKind, TableEvidence};
 use skein_model::plan::{Origin, Plan, TargetColumn};
 use skein_model::shown;
@@ -29,7 +30,7 @@ pub(crate) fn difference(plan: &Plan, evidence: &TableEvidence) -> Option<Differ
         None => source_type(plan, &first.column).map_or_else(String::new, |data_type| format!(" no {data_type}")),
     };
     let others: Vec<&str> = lost.map(|column| column.column.as_str()).collect();
-    let named = others.iter().take(MAX_NAMED).copied().collect::<Vec<_>>().join(", ");
+    let named = others.iter().take(MAX_NAMED).join(", ");
     let more = match others.len() {
         0 => String::new(),
         all if all > MAX_NAMED => format!("; the same is true of {named} and {} more", all - MAX_NAMED),

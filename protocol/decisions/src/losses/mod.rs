@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use skein_model::evidence::TableEvidence;
 use skein_model::loss::{AcceptedLosses, LossAnswer, LossConsent, LossKind, LossQuestion};
 use skein_model::note::{NoteKind, RuleNote};
@@ -186,10 +187,9 @@ fn problem(questions: Vec<LossQuestion>, found: &BTreeMap<LossKind, FoundLoss>, 
             why.push("That is a larger share than was accepted.".to_owned());
         }
     }
-    let cures: Vec<&str> = questions.iter().map(|question| question.answer.kind.how_to_keep()).collect();
+    let cures = questions.iter().map(|question| question.answer.kind.how_to_keep()).join("; ");
     let next = format!(
-        "To prevent the loss, {}; then retry. To accept it, {}",
-        cures.join("; "),
+        "To prevent the loss, {cures}; then retry. To accept it, {}",
         how_to_accept(questions.iter().map(|question| question.answer))
     );
     let why = why.join(" ");
@@ -202,8 +202,7 @@ fn problem(questions: Vec<LossQuestion>, found: &BTreeMap<LossKind, FoundLoss>, 
 }
 
 /// The advice for a policy's owner, as a clause.
-pub fn how_to_accept(answers: impl Iterator<Item = LossAnswer>) -> String {
-    let answers: Vec<String> = answers.map(|answer| answer.to_string()).collect();
+pub fn how_to_accept(mut answers: impl Iterator<Item = LossAnswer>) -> String {
     format!("add {} to `spec.accept` in the policy, and apply it", answers.join(" and "))
 }
 

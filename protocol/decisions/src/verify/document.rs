@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use skein_ledger::tasks::{Comparison, Depth, Verified};
 use skein_model::data_plane::RowDetails;
 use skein_model::plan::comparison::CHANGED_IN_READING;
@@ -41,10 +42,8 @@ impl Findings {
     /// The Iceberg partitions whose rows differ, the worst first.
     #[must_use]
     pub fn to_explain(&self) -> Vec<String> {
-        let mut found: Vec<_> =
-            self.all.iter().filter_map(|(finding, partition)| Some((finding.result, partition.clone()?))).collect();
-        found.sort_by_key(|(result, _)| std::cmp::Reverse(*result));
-        found.into_iter().map(|(_, partition)| partition).collect()
+        let found = self.all.iter().filter_map(|(finding, partition)| Some((finding.result, partition.clone()?)));
+        found.sorted_by_key(|(result, _)| std::cmp::Reverse(*result)).map(|(_, partition)| partition).collect()
     }
 
     /// Adds columns and sample rows to the finding about an Iceberg partition.
@@ -62,9 +61,8 @@ impl Findings {
         for (is_source, side, other) in [(true, source, target), (false, target, source)] {
             let rows = side.sketch.only_here(&other.sketch).into_iter().filter_map(|hash| side.rows.get(&hash));
             // With both sides in one order, a changed row is easy to find in each.
-            let mut rows: Vec<_> = rows.take(SAMPLE_ROWS).cloned().collect();
-            rows.sort();
-            finding.samples.extend(rows.into_iter().map(|values| SampleRow { is_source, values }));
+            let rows = rows.take(SAMPLE_ROWS).cloned().sorted();
+            finding.samples.extend(rows.map(|values| SampleRow { is_source, values }));
         }
     }
 

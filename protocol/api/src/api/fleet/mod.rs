@@ -9,6 +9,7 @@ pub(crate) mod history;
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::members::pool::PoolLimits;
@@ -58,7 +59,7 @@ impl FleetView {
     /// Some nodes by their names, or by their numbers where they have none.
     fn listed(&self, nodes: &[NodeId]) -> String {
         let name = |node: &NodeId| self.nodes.iter().find(|row| row.node == *node)?.name.clone();
-        nodes.iter().map(|node| name(node).unwrap_or_else(|| node.to_string())).collect::<Vec<_>>().join(", ")
+        nodes.iter().map(|node| name(node).unwrap_or_else(|| node.to_string())).join(", ")
     }
 }
 

@@ -1,5 +1,6 @@
 //! A table's anomalies, as people and programs see them.
 
+use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_decisions::anomaly;
@@ -105,7 +106,7 @@ impl AnomalyRow {
             (!also.is_empty()).then(|| format!("Also odd: {}.", also.join(", "))),
             self.round.map(|round| format!("Round {round}.")),
         ];
-        remarks.into_iter().flatten().collect::<Vec<_>>().join(" ")
+        remarks.into_iter().flatten().join(" ")
     }
 
     /// Its chart with every figure between 0 and 1.

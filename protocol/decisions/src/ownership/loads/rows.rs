@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use skein_model::data_plane::BatchResult;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
@@ -55,7 +56,7 @@ impl LoadedPart {
 
     fn word(&self) -> String {
         let numbers = [Some(self.digest), self.table, self.file].into_iter().flatten();
-        numbers.map(|number| format!("{number:x}")).collect::<Vec<_>>().join(":")
+        numbers.map(|number| format!("{number:x}")).join(":")
     }
 }
 
@@ -213,8 +214,8 @@ impl LoadedRows {
         let surplus = all.parts.len().saturating_sub(MAX_DIGESTS);
         let is_too_large = surplus > 0 || plan.source.files.len() > MAX_DIGESTS;
         let extent = if is_too_large { DigestExtent::Newest } else { all.extent.max(self.extent) };
-        let words: Vec<String> = all.parts[surplus..].iter().map(LoadedPart::word).collect();
-        let text = format!("{};{};", words.join(","), extent.word());
+        let words = all.parts[surplus..].iter().map(LoadedPart::word).join(",");
+        let text = format!("{words};{};", extent.word());
         for (piece, bytes) in text.as_bytes().chunks(PROPERTY_BYTES).enumerate() {
             properties.insert(Self::property(plan.migration, piece), String::from_utf8_lossy(bytes).into_owned());
         }

@@ -5,6 +5,7 @@
 //! It lacks three keys of the displaced file and two of the carried file, so one key of the table would be deleted. If the source
 //! had only 2, it would lack two keys of each file, and the round would delete only a key that the upsert had added.
 
+use itertools::Itertools;
 use skein_ledger::entry::RulesApproval;
 use skein_model::hash::Hash256;
 use skein_model::note::RoundNote;
@@ -74,8 +75,8 @@ impl DisplacedKeys {
             question += &format!("; the source has lost {}", shown::partitions(dropped as u64));
         }
         plan.notes.push(RoundNote::Question { question: question.clone() });
-        let questions: Vec<String> = approval.question.into_iter().chain([question]).collect();
-        let asked = rules::approval(plan, approval.are_new, Some(questions.join("; ")));
+        let questions = approval.question.into_iter().chain([question]).join("; ");
+        let asked = rules::approval(plan, approval.are_new, Some(questions));
         // If the round is planned again with other files, the same question is about other keys.
         let sources: Vec<FileId> = plan.source.files.iter().map(|file| file.id()).collect();
         let replaced = plan.round().map(|round| &round.replaced);

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use skein_model::ids::TableName;
 use skein_model::plan::Plan;
@@ -76,13 +77,12 @@ impl DiffGroup {
                 *tables = tables.saturating_add(group.tables);
             }
         }
-        let mut counted: Vec<_> = by_line.into_iter().collect();
-        counted.sort_by_key(|(_, (tables, _))| Reverse(*tables));
+        let counted = by_line.into_iter().sorted_by_key(|(_, (tables, _))| Reverse(*tables));
         let placed = |(line, (tables, first)): (&DiffLine, (u64, &Self))| {
             let place = if tables == 1 { first.title(1) } else { shown::counted(tables, "table") };
             DiffLine { text: format!("{} (in {place})", line.text), ..line.clone() }
         };
-        PlanDiff { lines: counted.into_iter().map(placed).collect() }
+        PlanDiff { lines: counted.map(placed).collect() }
     }
 
     fn distinctive_lines(&self) -> impl Iterator<Item = &DiffLine> {

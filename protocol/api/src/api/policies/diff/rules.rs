@@ -1,5 +1,6 @@
 //! The lines of a diff for the rules that remove rows, for checks, and for the way in which the table is written.
 
+use itertools::Itertools;
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{OrderBy, Plan, Rule, SparkRole};
@@ -110,7 +111,7 @@ fn order(terms: &[OrderBy]) -> String {
         let nulls = if term.nulls_first { "first" } else { "last" };
         format!("{} {direction} nulls {nulls}", term.column)
     };
-    terms.iter().map(term).collect::<Vec<_>>().join(", ")
+    terms.iter().map(term).join(", ")
 }
 
 fn of_existing_table(mode: ChangeMode) -> Option<DiffLine> {
