@@ -22,8 +22,7 @@ const NAMED: usize = 10;
 fn obstacle(plan: &Plan, inspection: &Inspection) -> Option<&'static str> {
     let (source, target) = (&plan.source, &plan.target);
     let is_same = |(old, new): (&SourceColumn, &TargetColumn)| matches!(&new.origin, Origin::Source { column } if *column == old.name && *column == new.name);
-    let keys =
-        source.columns.iter().filter(|column| column.partition).map(|column| (&column.name, Transform::Identity));
+    let keys = source.partition_columns().map(|column| (&column.name, Transform::Identity));
     let reasons = [
         (
             is_placed(&target.location),

@@ -95,8 +95,8 @@ pub fn check_round(
 
 fn renamed_hold(plan: &Plan, index: &TableIndex) -> Option<String> {
     let held = plan.round()?.held.first()?;
-    let [before, after] = [&index.rules.source, &plan.source]
-        .map(|source| source.columns.iter().filter(|column| column.partition).map(|column| &column.name));
+    let [before, after] =
+        [&index.rules.source, &plan.source].map(|source| source.partition_columns().map(|column| &column.name));
     (!before.eq(after) && !plan.source.files.is_empty())
         .then(|| format!("it could copy the held partition {} under other partition columns", index.name(held)))
 }

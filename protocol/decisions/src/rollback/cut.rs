@@ -57,7 +57,7 @@ impl Key {
 
 /// `None` for an Iceberg source whose files have several partitionings.
 fn keys_of(index: &TableIndex, group: &FileGroup) -> Option<Vec<Key>> {
-    let columns = index.rules.source.columns.iter().filter(|column| column.partition);
+    let columns = index.rules.source.partition_columns();
     let keys: Vec<Key> = columns.map(|column| Key { name: column.name.clone(), is_label: false }).collect();
     if !keys.is_empty() {
         return Some(keys);

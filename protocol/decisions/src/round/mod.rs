@@ -171,7 +171,7 @@ impl RoundPlanner {
     /// Whether the source has gained or lost a level of partition folders. A scope selects partitions of only one depth.
     fn has_other_depth(&self, listing: &SourceListing) -> bool {
         let source = &self.index.rules.source;
-        let keys = source.columns.iter().filter(|column| column.partition).count();
+        let keys = source.partition_columns().count();
         !listing.has_labels
             && !source.format.is_opaque()
             && listing.files.partitions().iter().any(|one| one.len() != keys)
@@ -337,7 +337,7 @@ impl RoundPlanner {
             return;
         }
         let read: BTreeSet<FileId> = plan.source.files.iter().map(|file| file.id()).collect();
-        let mut copied = self.index.groups.loaded().iter().flat_map(|group| &group.sources).flat_map(|one| &one.files);
+        let mut copied = self.index.groups.loaded().iter().flat_map(|group| group.source_files());
         // A followed table loses such rows anyway, within its limits.
         let question = if !is_followed && copied.any(|file| !read.contains(file)) {
             "source files have changed or are gone since they were copied, so their published rows would be lost for good"

@@ -58,7 +58,7 @@ impl RoundPlanner {
             let is_blocked = group.sources.iter().any(|source| choice.blocked.contains(&source.partition));
             let mut ready = group.sources.iter().filter(|source| choice.ready.contains_key(&source.partition));
             let is_changed = ready.any(|source| has_changed(source, listed));
-            let is_compared = !group.is_mixed() && source_files(group).any(|file| originals.contains(file));
+            let is_compared = !group.is_mixed() && group.source_files().any(|file| originals.contains(file));
             if is_blocked {
                 if is_outdated {
                     outdated.insert(group.id);
@@ -118,7 +118,7 @@ impl RoundPlanner {
         planned: &SourceFiles,
     ) -> Option<SourceFile> {
         let groups = self.index.groups.loaded().iter().filter(|group| replaced.contains(&group.id));
-        let mut leaving: BTreeSet<FileId> = groups.flat_map(source_files).copied().collect();
+        let mut leaving: BTreeSet<FileId> = groups.flat_map(FileGroup::source_files).copied().collect();
         for file in planned {
             leaving.remove(&file.id());
         }
@@ -152,7 +152,7 @@ impl Reread {
     /// Whether the round would write some of a group's rows again.
     fn overlaps(&self, group: &FileGroup) -> bool {
         group.sources.iter().any(|source| self.has_class(&source.partition))
-            || source_files(group).any(|file| self.files.contains(file))
+            || group.source_files().any(|file| self.files.contains(file))
     }
 
     /// The `stale` groups, and the `current` ones that go with them. Each of those can take further ones along.
@@ -174,10 +174,6 @@ impl Reread {
     }
 }
 
-fn source_files(group: &FileGroup) -> impl Iterator<Item = &FileId> {
-    group.sources.iter().flat_map(|source| &source.files)
-}
-
 /// Whether the new rules make other rows of a group's source files.
 fn is_outdated(group: &FileGroup, change: &RulesChange, unaffected_files: &BTreeSet<FileId>) -> bool {
     if change.outdates_rejects && group.kind == GroupKind::Rejected {
@@ -185,7 +181,7 @@ fn is_outdated(group: &FileGroup, change: &RulesChange, unaffected_files: &BTree
     }
     match change.outdated {
         Outdated::Nothing => false,
-        Outdated::FilesWith(_) => source_files(group).any(|file| !unaffected_files.contains(file)),
+        Outdated::FilesWith(_) => group.source_files().any(|file| !unaffected_files.contains(file)),
         Outdated::Everything => true,
     }
 }

@@ -58,7 +58,7 @@ impl RoundPlanner {
         let mut unread = BTreeSet::new();
         // Without a recorded checksum, only the source can prove a group.
         if !kept.iter().any(|group| group.kind == GroupKind::Copied && integrity::lacks_checksum(group)) {
-            unread.extend(kept.iter().flat_map(|group| &group.sources).flat_map(|source| source.files.iter().copied()));
+            unread.extend(kept.iter().flat_map(|group| group.source_files()).copied());
             groups.extend(tied);
             skipped.extend(partitions);
         }
@@ -93,9 +93,7 @@ impl RoundPlanner {
         };
         let compared = self.index.groups.iter().filter(is_compared);
         let wanted: BTreeSet<FileId> = match unread {
-            Some(_) => {
-                compared.clone().flat_map(|group| &group.sources).flat_map(|source| &source.files).copied().collect()
-            }
+            Some(_) => compared.clone().flat_map(|group| group.source_files()).copied().collect(),
             None => listing.files.iter().map(|file| file.id()).collect(),
         };
         sources::restrict(&mut inspection, |file| wanted.contains(&file.id()));

@@ -128,6 +128,11 @@ impl FileGroup {
         if self.parts.is_empty() { std::slice::from_ref(self) } else { &self.parts }
     }
 
+    /// The source files whose rows it holds.
+    pub fn source_files(&self) -> impl Iterator<Item = &FileId> + Clone {
+        self.sources.iter().flat_map(|source| &source.files)
+    }
+
     /// The rows of its files.
     #[must_use]
     pub fn rows(&self) -> u64 {

@@ -82,7 +82,7 @@ fn rounds_a_folder(plan: &Plan, key: &SourceColumn, to: &DataType) -> bool {
         DataType::Double => is_rounded_in::<f64>,
         _ => return false,
     };
-    let keys = plan.source.columns.iter().filter(|column| column.partition);
+    let keys = plan.source.partition_columns();
     let level = keys.take_while(|column| column.name != key.name).count();
     plan.source.files.partitions().into_iter().filter_map(|partition| partition.get(level)?.as_deref()).any(is_rounded)
 }

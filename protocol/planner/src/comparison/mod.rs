@@ -138,7 +138,7 @@ fn add_batches(plan: &mut Plan, table: &PlanSource) {
 fn partitioning(plan: &Plan, compared: &[ComparedColumn]) -> Vec<PartitionField> {
     let type_of = |name: &str| compared.iter().find(|one| one.name == name).map(|one| &one.data_type);
     let carried = || plan.target.columns.iter().filter(|column| matches!(column.origin, Origin::Source { .. }));
-    let keys = plan.source.columns.iter().filter(|column| column.partition);
+    let keys = plan.source.partition_columns();
     let own: Vec<PartitionField> = keys
         .filter_map(|key| carried().find(|column| column.origin.source_column() == Some(&key.name)))
         .filter(|column| type_of(&column.name).is_some())

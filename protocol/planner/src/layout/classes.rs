@@ -121,7 +121,7 @@ pub(super) fn shared_keys(plan: &Plan) -> Option<usize> {
     let identity =
         |field: &PartitionField| source_column(plan, field).filter(|_| field.transform == Transform::Identity);
     let used: BTreeSet<&String> = fields.iter().map(identity).collect::<Option<_>>()?;
-    let keys = plan.source.columns.iter().filter(|column| column.partition).map(|column| &column.name);
+    let keys = plan.source.partition_columns().map(|column| &column.name);
     (keys.take(used.len()).collect::<BTreeSet<_>>() == used).then_some(used.len())
 }
 

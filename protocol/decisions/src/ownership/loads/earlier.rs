@@ -241,9 +241,8 @@ fn compare_partitions(plans: [&Plan; 2], partitions: [&BTreeSet<&Partition>; 2])
     let locations = plans.map(|plan| -> BTreeSet<LocationKey> {
         plan.sources().iter().map(|source| LocationKey::of(&source.location)).collect()
     });
-    let keys = plans.map(|plan| -> Vec<&String> {
-        plan.source.columns.iter().filter(|column| column.partition).map(|column| &column.name).collect()
-    });
+    let keys =
+        plans.map(|plan| -> Vec<&String> { plan.source.partition_columns().map(|column| &column.name).collect() });
     // Without a window, each load is of the whole source, whose partitions may have been renamed in between.
     if locations[0] != locations[1] || keys[0] != keys[1] || !plans.into_iter().any(has_window) {
         return Partitions::Incomparable;

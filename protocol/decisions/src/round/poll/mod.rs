@@ -75,7 +75,7 @@ pub fn next_slot(id: MigrationId, every_millis: u64, now: u64) -> u64 {
 impl TableWatch {
     /// Takes the index after a round.
     pub fn learn(&mut self, index: &TableIndex) {
-        self.keys = index.rules.source.columns.iter().filter(|column| column.partition).cloned().collect();
+        self.keys = index.rules.source.partition_columns().cloned().collect();
         self.planned.clone_from(&index.rules.follow);
         self.version = None;
     }

@@ -168,26 +168,23 @@ pub(super) fn vanished_rows(
     read: &SourceFiles,
     is_returning: &dyn Fn(FileId) -> bool,
 ) -> RowRemoval {
-    fn files(group: &FileGroup) -> impl Iterator<Item = &FileId> {
-        group.sources.iter().flat_map(|source| &source.files)
-    }
     let is_copied = |group: &&FileGroup| group.kind == GroupKind::Copied;
     let removed = removed.iter().filter(is_copied);
     let added = added.iter().filter(is_copied);
-    let known: BTreeSet<&FileId> = removed.clone().flat_map(files).collect();
-    let mut staying: BTreeSet<&FileId> = added.clone().flat_map(files).collect();
+    let known: BTreeSet<&FileId> = removed.clone().flat_map(FileGroup::source_files).collect();
+    let mut staying: BTreeSet<&FileId> = added.clone().flat_map(FileGroup::source_files).collect();
     staying.extend(known.iter().copied().filter(|file| is_returning(**file)));
-    let with_new_files = added.clone().filter(|group| files(group).any(|file| !known.contains(file)));
+    let with_new_files = added.clone().filter(|group| group.source_files().any(|file| !known.contains(file)));
     let mut new_sums: Vec<_> = with_new_files.filter_map(|group| group.sum).collect();
     let mut incomplete = Vec::new();
-    for group in removed.clone().filter(|group| files(group).any(|file| !staying.contains(file))) {
+    for group in removed.clone().filter(|group| group.source_files().any(|file| !staying.contains(file))) {
         match new_sums.iter().position(|sum| Some(*sum) == group.sum) {
             Some(equal) => _ = new_sums.swap_remove(equal),
             None => incomplete.push(group),
         }
     }
     let mut vanished = RowRemoval { rows: incomplete.iter().map(|group| group.rows()).sum(), ..RowRemoval::default() };
-    if !incomplete.into_iter().flat_map(files).any(|file| staying.contains(file)) {
+    if !incomplete.into_iter().flat_map(FileGroup::source_files).any(|file| staying.contains(file)) {
         return vanished;
     }
     // A group does not count the rows of each source file. But the rows that are copied again are all that are written, less

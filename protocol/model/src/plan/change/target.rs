@@ -137,7 +137,7 @@ impl Plan {
     /// The partitioning that it gives the target, unless that is by the source's partition columns.
     #[must_use]
     pub fn repartitioning(&self) -> Option<&[PartitionField]> {
-        let keys = self.source.columns.iter().filter(|column| column.partition);
+        let keys = self.source.partition_columns();
         let before = keys.map(|column| (&column.name, Transform::Identity));
         let after = self.target.partitioning.iter().map(|field| (&field.column, field.transform));
         (self.change.is_none() && !before.eq(after)).then_some(self.target.partitioning.as_slice())

@@ -43,6 +43,11 @@ impl PlanSource {
         self.format.keeps_instants() || self.other_formats.iter().any(|other| other.format.keeps_instants())
     }
 
+    /// Its partition columns, in their order.
+    pub fn partition_columns(&self) -> impl Iterator<Item = &SourceColumn> + Clone {
+        self.columns.iter().filter(|column| column.partition)
+    }
+
     /// Its files by partition, where no listing tells their contexts.
     pub(in crate::plan) fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
         // A plan has no hashes of formats. Any value but 0 differs from what a listing finds. The dialect of a CSV or JSON

@@ -135,8 +135,7 @@ fn partitioning(plan: &Plan, fields: &[PartitionField]) -> DiffLine {
         transform => format!("{transform}({})", field.column),
     };
     let after: Vec<String> = fields.iter().map(field).collect();
-    let before: Vec<&str> =
-        plan.source.columns.iter().filter(|column| column.partition).map(|column| column.name.as_str()).collect();
+    let before: Vec<&str> = plan.source.partition_columns().map(|column| column.name.as_str()).collect();
     let after = if after.is_empty() { "none".to_owned() } else { after.join(", ") };
     let text = if before.is_empty() { after } else { format!("{} -> {after}", before.join(", ")) };
     of_table("partitioning", text)
