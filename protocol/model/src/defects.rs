@@ -1,7 +1,7 @@
 //! Known-bad variants: mistakes that a careless developer would have made, which the simulator must catch.
 //!
 //! In: the name of one of them, chosen at run time. Out: whether a site makes that mistake now. Holds: the catalogue, each
-//! with what it does and which check should see it. Not here: hunting for them (`skein-simulation`).
+//! with what it does. Not here: hunting for them, and which check should see each (`skein-simulation`).
 //!
 //! They exist only in a build with debug assertions. In a release build [`is`] is a constant `false`, and the compiler removes
 //! the mistakes. In a debug build, one defect is chosen for a whole process; that is the only state of a process in this
@@ -72,7 +72,7 @@ mod chosen {
 }
 
 macro_rules! catalogue {
-    ($($variant:ident $name:literal $sentence:literal, seen by $check:literal;)*) => {
+    ($($variant:ident $name:literal $sentence:literal;)*) => {
         /// A known-bad variant.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Defect {
@@ -95,12 +95,6 @@ macro_rules! catalogue {
             pub fn sentence(self) -> &'static str {
                 match self { $(Self::$variant => $sentence,)* }
             }
-
-            /// What should see it.
-            #[must_use]
-            pub fn seen_by(self) -> &'static str {
-                match self { $(Self::$variant => $check,)* }
-            }
         }
     };
 }
@@ -108,233 +102,223 @@ macro_rules! catalogue {
 catalogue! {
     // Ledger and fencing.
     SkipEpochCheck "skip-epoch-check"
-        "Entries of an owner that has been replaced are applied.", seen by "no effect of an old epoch";
+        "Entries of an owner that has been replaced are applied.";
     SkipRunCheck "skip-run-check"
-        "Entries of a run that is over are applied to the next one.", seen by "no effect of an old run";
+        "Entries of a run that is over are applied to the next one.";
     StaleBatchEnd "stale-batch-end"
-        "The end of any hand-out of a batch is taken, not only that of the open one.", seen by "the open attempt ends a batch";
+        "The end of any hand-out of a batch is taken, not only that of the open one.";
     AttemptNumberReused "attempt-number-reused"
-        "A hand-out does not use up its attempt number.", seen by "no file is written twice";
+        "A hand-out does not use up its attempt number.";
     AckBeforeFsync "ack-before-fsync"
-        "Log entries are acknowledged before they are synced.", seen by "an acknowledged submit survives";
+        "Log entries are acknowledged before they are synced.";
     VoteOnlyInMemory "vote-only-in-memory"
-        "A vote is not written down before it is given.", seen by "replicas agree";
+        "A vote is not written down before it is given.";
     LeaderDropsOwnVote "leader-drops-own-vote"
-        "A leader proposes voters without itself.", seen by "everything ends";
+        "A leader proposes voters without itself.";
     FailedDeviceIsLoss "failed-device-is-loss"
-        "A ledger whose device fails for a moment counts as lost.", seen by "everything ends";
+        "A ledger whose device fails for a moment counts as lost.";
     NewSessionExpires "new-session-expires"
-        "A new session counts as silent until its first heartbeat.", seen by "no drain loses a batch";
+        "A new session counts as silent until its first heartbeat.";
     VoterChangeLeftOpen "voter-change-left-open"
-        "A change of voters that stopped between its two entries is never completed.", seen by "everything ends";
+        "A change of voters that stopped between its two entries is never completed.";
     TruncateOnlyInMemory "truncate-only-in-memory"
-        "Conflicting log entries are removed from memory, and come back with the next start.", seen by "replicas agree";
+        "Conflicting log entries are removed from memory, and come back with the next start.";
     ProposalAppliedTwice "proposal-applied-twice"
-        "A proposal that is repeated is applied again.", seen by "a repeated proposal gets its first answer";
+        "A proposal that is repeated is applied again.";
     EffectBeforeRecord "effect-before-record"
-        "A batch begins before its start is a fact.", seen by "no file is written twice";
+        "A batch begins before its start is a fact.";
     AckBeforeLedger "ack-before-ledger"
-        "A submit is acknowledged before the ledger has it.", seen by "an acknowledged submit survives";
+        "A submit is acknowledged before the ledger has it.";
 
     // Publish.
     PublishByRebase "publish-by-rebase"
-        "A commit that may have happened is made again on top of what is there, with the rows once more.", seen by "no row twice";
+        "A commit that may have happened is made again on top of what is there, with the rows once more.";
     PublishOverAnything "publish-over-anything"
-        "Whatever stands under the target's name is replaced.", seen by "foreign tables stay";
+        "Whatever stands under the target's name is replaced.";
     UnknownAsFailure "unknown-as-failure"
-        "A registration without an answer counts as one that did not happen: the run ends.", seen by "no visible orphan";
+        "A registration without an answer counts as one that did not happen: the run ends.";
     UnknownAsSuccess "unknown-as-success"
-        "A registration without an answer counts as done, without a look.", seen by "committed implies visible";
+        "A registration without an answer counts as done, without a look.";
     PublishBeforeIntent "publish-before-intent"
-        "The name is taken as soon as the table is staged, before it is validated and intended.",
-        seen by "visible implies validated";
+        "The name is taken as soon as the table is staged, before it is validated and intended.";
     AdoptionDropsIntent "adoption-drops-intent"
-        "An adopter forgets the open intent and validates again.", seen by "only legal transitions";
+        "An adopter forgets the open intent and validates again.";
     SupersedeWithIntent "supersede-with-intent"
-        "A newer policy ends migrations that are about to publish.", seen by "no visible orphan";
+        "A newer policy ends migrations that are about to publish.";
 
     // Taking back.
     CancelLeavesTable "cancel-leaves-table"
-        "A cancelled migration with an open intent ends without taking the name.", seen by "no visible orphan";
+        "A cancelled migration with an open intent ends without taking the name.";
     RollbackWithoutWithdrawal "rollback-without-withdrawal"
-        "A rollback is recorded as done when it is asked for.", seen by "rollback restores";
+        "A rollback is recorded as done when it is asked for.";
     NoTombstone "no-tombstone"
-        "A withdrawal frees the name at once instead of holding it against late registrations.",
-        seen by "nothing late becomes visible";
+        "A withdrawal frees the name at once instead of holding it against late registrations.";
     TombstoneReleasedEarly "tombstone-released-early"
-        "A tombstone goes as soon as it stands.", seen by "nothing late becomes visible";
+        "A tombstone goes as soon as it stands.";
     RetryDropsIntent "retry-drops-intent"
-        "A paused migration with an open intent may begin its next run.", seen by "one open intent";
+        "A paused migration with an open intent may begin its next run.";
     WithdrawForeign "withdraw-foreign"
-        "A withdrawal replaces whatever stands under the name.", seen by "foreign tables stay";
+        "A withdrawal replaces whatever stands under the name.";
 
     // Sessions and owners.
     NoSelfFence "no-self-fence"
-        "A node that the leader does not answer goes on acting.", seen by "no effect of an old epoch";
+        "A node that the leader does not answer goes on acting.";
     SessionKeepsEpoch "session-keeps-epoch"
-        "A new session of a node takes its migrations up with the old epoch.", seen by "epochs grow";
+        "A new session of a node takes its migrations up with the old epoch.";
     AdoptionKeepsEpoch "adoption-keeps-epoch"
-        "A new owner goes on under the epoch of the old one.", seen by "epochs grow";
+        "A new owner goes on under the epoch of the old one.";
     AdoptionForgetsBatches "adoption-forgets-batches"
-        "An adopter begins with all batches again.", seen by "what was recorded stays";
+        "An adopter begins with all batches again.";
     ExpiredKeepsWork "expired-keeps-work"
-        "What an expired node owns stays with it.", seen by "every migration has a living owner";
+        "What an expired node owns stays with it.";
 
     // Stealing, lending, draining.
     StealWithoutEntry "steal-without-entry"
-        "A victim gives migrations away by word alone and begins nothing for them any more.", seen by "everything ends";
+        "A victim gives migrations away by word alone and begins nothing for them any more.";
     LendWithoutEntry "lend-without-entry"
-        "A batch is lent without its start being recorded.", seen by "no file is written twice";
+        "A batch is lent without its start being recorded.";
     DrainedTakesWork "drained-takes-work"
-        "Drained nodes are given work like others.", seen by "a drained node owns nothing";
+        "Drained nodes are given work like others.";
     DrainKeepsWork "drain-keeps-work"
-        "A drained node hands over nothing.", seen by "a drained node owns nothing";
+        "A drained node hands over nothing.";
 
     // Hosts.
     DifferenceIgnored "host-difference-ignored"
-        "A node gets work for a connection although its settings or its data differ from the fleet's.",
-        seen by "a host that differs does no work";
+        "A node gets work for a connection although its settings or its data differ from the fleet's.";
     SicknessIgnored "host-sickness-ignored"
-        "Every node that sends heartbeats counts as able to work.", seen by "tables leave a sick host";
+        "Every node that sends heartbeats counts as able to work.";
     RestoreUnnoticed "host-restore-unnoticed"
-        "A node whose folder was restored from a backup continues as the same member.",
-        seen by "a restored node rejoins as a new one";
+        "A node whose folder was restored from a backup continues as the same member.";
 
     // The scheduler.
     DependenciesIgnored "dependencies-ignored"
-        "Batches begin although a policy that has to come first is not through.", seen by "dependencies are respected";
+        "Batches begin although a policy that has to come first is not through.";
     LostWake "lost-wake"
-        "Nobody wakes up when the time of a retry comes.", seen by "everything ends";
+        "Nobody wakes up when the time of a retry comes.";
     LeakedSlot "leaked-slot"
-        "Work that is given up keeps its slot.", seen by "everything ends";
+        "Work that is given up keeps its slot.";
     PriorityReversed "priority-reversed"
-        "What is least urgent goes first.", seen by "priority, with bounded bypass";
+        "What is least urgent goes first.";
 
     // Failures.
     RetryWithoutCounting "retry-without-counting"
-        "Failed attempts are not counted.", seen by "quarantine exactly when attempts are used up";
+        "Failed attempts are not counted.";
     OneAttemptMore "one-attempt-more"
-        "A batch gets one attempt more than its policy says.", seen by "quarantine exactly when attempts are used up";
+        "A batch gets one attempt more than its policy says.";
     QuarantineTooEarly "quarantine-too-early"
-        "The first failure ends the run.", seen by "quarantine exactly when attempts are used up";
+        "The first failure ends the run.";
     PoisonNeverSeen "poison-never-seen"
-        "A batch that takes its nodes down is handed out for ever.", seen by "quarantine exactly when poison";
+        "A batch that takes its nodes down is handed out for ever.";
     RetryKeepsRun "retry-keeps-run"
-        "A retry goes on in the same run.", seen by "no file is written twice";
+        "A retry goes on in the same run.";
     OrphansLeftOpen "orphans-left-open"
-        "Hand-outs that a dead actor left open are never closed.", seen by "everything ends";
+        "Hand-outs that a dead actor left open are never closed.";
 
     // Scaling.
     ScalesForBlockedWork "scaling-counts-blocked-work"
-        "Work that waits for a person counts as demand.", seen by "no machines without work";
+        "Work that waits for a person counts as demand.";
     RemovesVoterFirst "scaling-removes-voter-first"
-        "Scaling removes voters first, while they vote.", seen by "voters never below quorum";
+        "Scaling removes voters first, while they vote.";
     RemovesBusyNode "scaling-removes-busy-node"
-        "Scaling removes a node before its drain is complete.", seen by "no drain loses a batch";
+        "Scaling removes a node before its drain is complete.";
     ForgetsMachinesUnderWay "scaling-forgets-machines-under-way"
-        "Machines that are starting are asked for again.", seen by "never above the limit";
+        "Machines that are starting are asked for again.";
 
     // Rounds.
     RoundCommittedTwice "follow-round-committed-twice"
-        "A round whose commit had no answer is staged and committed again.", seen by "no row twice";
+        "A round whose commit had no answer is staged and committed again.";
     FailedListingIsDrop "follow-failed-listing-is-drop"
-        "A listing that fails counts as an empty one.", seen by "visible partitions equal the source's";
+        "A listing that fails counts as an empty one.";
     ForeignCommitOverwritten "follow-foreign-commit-overwritten"
-        "Files that somebody else added are taken for a compaction without reading them.", seen by "no foreign commit is lost";
+        "Files that somebody else added are taken for a compaction without reading them.";
     LiveFileCollected "follow-live-file-collected"
-        "The files of a committed round are collected like those of a discarded one.", seen by "reachable files stay";
+        "The files of a committed round are collected like those of a discarded one.";
     UnsettledPublished "follow-unsettled-published"
-        "A partition is copied while a job is writing it.", seen by "half-written partitions are not published";
+        "A partition is copied while a job is writing it.";
 
     // Cut-over and partial rollback.
     AnyProofCounts "cutover-any-proof-counts"
-        "The tables of a cut-over are handed over once one of them is proved.", seen by "none is handed over unless all are proved";
+        "The tables of a cut-over are handed over once one of them is proved.";
     UnreadFilesTrusted "cutover-unread-files-trusted"
-        "Data files whose source files have changed are not read, and count as intact.", seen by "every file is read before a hand-over";
+        "Data files whose source files have changed are not read, and count as intact.";
     RoundAfterHandover "cutover-round-after-handover"
-        "A table is still followed after its hand-over.", seen by "no round follows a hand-over";
+        "A table is still followed after its hand-over.";
     LateWriteIgnored "cutover-late-write-ignored"
-        "Nobody lists the source of a table that was handed over.", seen by "late writes are alerted";
+        "Nobody lists the source of a table that was handed over.";
     RollbackUndone "cutover-rollback-undone"
-        "The next round copies a partition again that was rolled back.", seen by "held partitions stay put";
+        "The next round copies a partition again that was rolled back.";
     RollbackKeepsFiles "cutover-rollback-keeps-files"
-        "A partition's earlier files are added without removing its present ones.", seen by "visible partitions equal the source's";
+        "A partition's earlier files are added without removing its present ones.";
 
     // Late writes and the guard.
     LateRemovalPlanned "late-removal-planned"
-        "A copy of late writes takes every changed partition, also those that have lost rows.",
-        seen by "the guard refuses no commit";
+        "A copy of late writes takes every changed partition, also those that have lost rows.";
     GuardSkipped "guard-skipped"
-        "A copy of late writes takes every changed partition, and no guard stops its commit.",
-        seen by "no row is removed after a cut-over";
+        "A copy of late writes takes every changed partition, and no guard stops its commit.";
 
     // Existing tables and rejects.
     GuestMarkerIgnored "lifecycle-marker-ignored"
-        "A change of an existing table is taken for applied as soon as the table has any marker of its migration.",
-        seen by "visible partitions equal the source's";
+        "A change of an existing table is taken for applied as soon as the table has any marker of its migration.";
     DisplacedRowsLost "lifecycle-displaced-rows-lost"
-        "The rollback of a change does not bring back the rows that it displaced.", seen by "rollback restores";
+        "The rollback of a change does not bring back the rows that it displaced.";
     RejectsKept "lifecycle-rejects-kept"
-        "The rejects of a replaced partition stay in their table.", seen by "rejects equal the source's";
+        "The rejects of a replaced partition stay in their table.";
 
     // Spark.
     StagingNotCollected "spark-staging-not-collected"
-        "Only a batch that ends removes its staging tables.", seen by "no staging table is left";
+        "Only a batch that ends removes its staging tables.";
 
     // Approval.
     ApprovalNotBound "approval-not-bound"
-        "An approval counts for whatever plan there is.", seen by "approval is bound to the plan's hash";
+        "An approval counts for whatever plan there is.";
     ApprovalCarriesOver "approval-carries-over"
-        "What was approved once stays approved under another plan.", seen by "approval is bound to the plan's hash";
+        "What was approved once stays approved under another plan.";
     ApprovalForgotten "approval-forgotten"
-        "Nobody waits for an approval.", seen by "nothing moves without approval";
+        "Nobody waits for an approval.";
     VersionUnapproved "version-unapproved"
-        "A new version of an approved policy takes effect when it is applied.", seen by "only approved versions run";
+        "A new version of an approved policy takes effect when it is applied.";
 
     // Documents, requests, history.
     BlobBeforeDurable "blob-before-durable"
-        "A document's hash is given out before its bytes are anywhere.", seen by "everything ends";
+        "A document's hash is given out before its bytes are anywhere.";
     BlobHereOnly "blob-here-only"
-        "A document is kept on the node that made it alone.", seen by "everything ends";
+        "A document is kept on the node that made it alone.";
     LeaverKeepsDocuments "leaver-keeps-documents"
-        "A node that stops for good hands over no document.", seen by "everything ends";
+        "A node that stops for good hands over no document.";
     VoterWithoutDocuments "voter-without-documents"
-        "A node gets its vote as soon as it has the log, and fetches the documents later.",
-        seen by "a majority of the voters holds every document";
+        "A node gets its vote as soon as it has the log, and fetches the documents later.";
     PagesLeftBehind "pages-left-behind"
-        "A new voter is given the documents without their pages.",
-        seen by "a majority of the voters holds every document";
+        "A new voter is given the documents without their pages.";
     EntryAheadOfDocuments "entry-ahead-of-documents"
-        "An entry is recorded although only earlier voters hold its documents.",
-        seen by "a majority of the voters holds every document";
+        "An entry is recorded although only earlier voters hold its documents.";
     KeyForgotten "key-forgotten"
-        "A request with a known idempotency key is done again.", seen by "idempotency keys are honoured";
+        "A request with a known idempotency key is done again.";
     HistoryWithoutActor "history-without-actor"
-        "The history does not say who it was.", seen by "every change in the history";
+        "The history does not say who it was.";
     HistoryWithoutRequests "history-without-requests"
-        "What people ask for leaves no line in the history.", seen by "every change in the history";
+        "What people ask for leaves no line in the history.";
     CountsDrift "counts-drift"
-        "A migration that moves on stays in the index of its old phase too.", seen by "counts are conserved";
+        "A migration that moves on stays in the index of its old phase too.";
     PauseAfterEnd "pause-after-end"
-        "What has ended can be paused.", seen by "terminal states absorb";
+        "What has ended can be paused.";
     ClaimIgnored "claim-ignored"
-        "Two migrations may have the same target.", seen by "one migration a target";
+        "Two migrations may have the same target.";
 
     // Validation and the source.
     FinalCheckSkipped "final-check-skipped"
-        "Nobody looks at what the staged table reads as.", seen by "target equals transform(source)";
+        "Nobody looks at what the staged table reads as.";
     LostNullCounts "lost-null-counts"
-        "Null counts are not compared.", seen by "target equals transform(source)";
+        "Null counts are not compared.";
     CountsOnly "counts-only"
-        "Rows are counted, and their checksums are not compared.", seen by "target equals transform(source)";
+        "Rows are counted, and their checksums are not compared.";
     SourceNotListedAgain "source-not-listed-again"
-        "The source is not looked at again before the intent.", seen by "the source is as planned";
+        "The source is not looked at again before the intent.";
     WeakFingerprint "weak-fingerprint"
-        "A source file of the same size counts as the same file.", seen by "the source is as planned";
+        "A source file of the same size counts as the same file.";
     CollectReachable "collect-reachable"
-        "Collection removes what a published table refers to.", seen by "no reachable file is deleted";
+        "Collection removes what a published table refers to.";
     SharedMigrationIds "shared-migration-ids"
-        "All ledgers derive the same migration ids, and each takes them for unique.", seen by "no reachable file is deleted";
+        "All ledgers derive the same migration ids, and each takes them for unique.";
 }
 
 #[cfg(all(test, debug_assertions))]

@@ -4,6 +4,8 @@
 //! of it. Not here: the defects (`skein_model::defects`), what a seed is; this drives whole processes, each of which
 //! replays one seed with one defect, and knows nothing of them but how they end.
 
+#[cfg(debug_assertions)]
+mod checks;
 mod log;
 mod pins;
 mod pursuit;
@@ -60,7 +62,7 @@ fn known() -> Vec<Known> {
     let known = |defect: &skein_model::defects::Defect| Known {
         name: defect.name(),
         sentence: defect.sentence(),
-        seen_by: defect.seen_by(),
+        seen_by: checks::seen_by(*defect),
     };
     skein_model::defects::Defect::ALL.iter().map(known).collect()
 }
