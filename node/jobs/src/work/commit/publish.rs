@@ -10,7 +10,6 @@ use skein_decisions::machine::publishing::{PublishVerdict, publish_verdict};
 use skein_decisions::ownership::loads::LoadedRows;
 use skein_ledger::Entry;
 use skein_ledger::entry::Work;
-use skein_ledger::fitness::Confirmation;
 use skein_ledger::migration::{Intent, RunKind, Tombstone};
 use skein_model::data_plane::{
     CommitRequest, Failure, FileDelta, LoadedTable, RegisterRequest, SnapshotExpiry, StagedRound,
@@ -57,7 +56,11 @@ impl Worker {
         if self.context.kind != RunKind::First {
             return self.recorded(intent.evidence, intended.record(self).await?).await;
         }
-        Ok(Entry::Committed { fence: self.context.fence, metadata_location: intent.table.metadata_location.clone() })
+        let metadata_location = intent.table.metadata_location.clone();
+        Ok(match self.unshared_target(intent.table.uuid, &metadata_location).await? {
+            Some(problem) => self.paused(problem),
+            None => Entry::Committed { fence: self.context.fence, metadata_location },
+        })
     }
 
     /// Brings `target` about, after the intended commit to the table of rejects.
@@ -193,29 +196,22 @@ impl Goal for NewTable<'_> {
         let (table, context) = (&self.0.table, &worker.context);
         let found = worker.load_target().await?;
         let earlier = worker.earlier_tombstone(found.as_ref());
-        match publish_verdict(table, earlier.as_ref(), &context.target, found.as_ref()) {
-            PublishVerdict::Committed => {}
+        Ok(match publish_verdict(table, earlier.as_ref(), &context.target, found.as_ref()) {
+            PublishVerdict::Committed => Verdict::End(()),
             PublishVerdict::Taken(problem) => {
-                let is_own = found.as_ref().is_some_and(|found| found.uuid == table.uuid && !found.is_misreported);
+                let is_own = found.is_some_and(|found| found.uuid == table.uuid && !found.is_misreported);
                 if !is_own || !Box::pin(worker.confirm_new_table()).await? {
                     return Err(Halt::Paused(problem).into());
                 }
+                Verdict::End(())
             }
-            PublishVerdict::Register { replacing } => {
-                return Ok(Verdict::Send(Effect::Register(RegisterRequest {
-                    connection: context.target_connection.clone(),
-                    name: context.target.clone(),
-                    metadata_location: table.metadata_location.clone(),
-                    replacing,
-                })));
-            }
-        }
-        // A catalog that places a table writes its own metadata file, so no other node would find the intended one.
-        let seen = found.as_ref().map_or(&table.metadata_location, |found| &found.metadata_location);
-        match worker.unshared_target(table.uuid, seen, Confirmation::IfAvailable).await? {
-            Some(problem) => Err(Halt::Paused(problem).into()),
-            None => Ok(Verdict::End(())),
-        }
+            PublishVerdict::Register { replacing } => Verdict::Send(Effect::Register(RegisterRequest {
+                connection: context.target_connection.clone(),
+                name: context.target.clone(),
+                metadata_location: table.metadata_location.clone(),
+                replacing,
+            })),
+        })
     }
 }
 
