@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use skein_decisions::index::omissions;
 use skein_decisions::index::small_files::Occasion;
 use skein_decisions::round::compaction;
 use skein_decisions::schedule::has_heavy_preparation;
@@ -15,6 +16,7 @@ use skein_model::plan::{Plan, source_changes};
 use skein_model::round::PartitionScope;
 use skein_model::source::InspectionPurpose;
 use skein_policy::{Policy, Revision};
+use skein_protocol::api::UnchangedTable;
 
 use crate::core::Core;
 use crate::planning::drift;
@@ -25,13 +27,35 @@ use crate::published::{FollowError, Published};
 /// A larger source is not inspected again and again. Its first sync records its definition, and a listing is enough from then on.
 const MOST_INSPECTED_BYTES: u64 = 4 << 20;
 
+/// `None` if the table may have changed.
+pub async fn unchanged_table(core: &Core, id: MigrationId) -> Result<Option<UnchangedTable>, FollowError> {
+    let Some((migration, policy)) = core.ledger.read(|state| at_rest(core, state, id)) else { return Ok(None) };
+    let mut first_plan = None;
+    let mut may_have_remarks = true;
+    if let Some(intent) = migration.first_intent().filter(|_| migration.round_count() == 0) {
+        // The index is derived from a strict reading of this plan, so that costly check is not repeated here.
+        let plan: Plan = core.document("the plan", intent.plan).await?;
+        let evidence = core.commit_record(intent.evidence).await?.evidence;
+        may_have_remarks = !omissions::of_table(&plan, Some(&evidence), None).is_empty()
+            || evidence.anomalies.is_some_and(|scoring| !scoring.findings.is_empty());
+        first_plan = Some(plan);
+    }
+    let is_unchanged = is_unchanged(core, &migration, &policy, first_plan).await?;
+    Ok(is_unchanged.then_some(UnchangedTable { migration: id, may_have_remarks }))
+}
+
 /// Whether the source has exactly the files that were copied, and the target exactly those of the index, with their lengths.
-pub async fn is_unchanged(core: &Core, id: MigrationId) -> Result<bool, FollowError> {
-    let Some((migration, policy)) = core.ledger.read(|state| at_rest(core, state, id)) else { return Ok(false) };
-    let Some(published) = Published::of(&migration) else { return Ok(false) };
+/// `first_plan` is absent once the table has had a round.
+async fn is_unchanged(
+    core: &Core,
+    migration: &Migration,
+    policy: &Arc<Policy>,
+    first_plan: Option<Plan>,
+) -> Result<bool, FollowError> {
+    let Some(published) = Published::of(migration) else { return Ok(false) };
     let index = published.index(core).await?;
     let rules = &index.rules;
-    let has_due_work = !index.held.is_empty() || !compaction::bins(&index, &policy, Occasion::Following).is_empty();
+    let has_due_work = !index.held.is_empty() || !compaction::bins(&index, policy, Occasion::Following).is_empty();
     let keys = core.config.masking_keys_of(&policy.metadata.owner);
     let has_other_key = rules.masking.keys.iter().any(|(name, fingerprint)| keys.get(name) != Some(fingerprint));
     if has_due_work || has_other_key || rules.rejects.is_some() || rules.outdated().is_some() {
@@ -39,13 +63,13 @@ pub async fn is_unchanged(core: &Core, id: MigrationId) -> Result<bool, FollowEr
     }
     let has_same_source = match &rules.follow {
         Some(recorded) => {
-            let sources = published.sources(&index).under(&policy);
+            let sources = published.sources(&index).under(policy);
             let listing = list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await?;
-            recorded.describes(&listing, Revision::key(&policy, &rules.source.dataset))
+            recorded.describes(&listing, Revision::key(policy, &rules.source.dataset))
                 && listing.writers.is_empty()
                 && index.changed(&listing).is_empty()
         }
-        None => is_as_first_planned(core, &migration, &policy, rules).await?,
+        None => is_as_first_planned(core, migration, policy, rules, first_plan).await?,
     };
     if !has_same_source {
         return Ok(false);
@@ -81,13 +105,14 @@ async fn is_as_first_planned(
     migration: &Migration,
     policy: &Arc<Policy>,
     rules: &Plan,
+    first_plan: Option<Plan>,
 ) -> Result<bool, FollowError> {
-    let Some(first) = migration.first_plan() else { return Ok(false) };
+    let (Some(first), Some(root)) = (migration.first_plan(), first_plan) else { return Ok(false) };
     // The first sync of a table from before format 11 applies the checks that its release lacked.
-    if migration.round_count() > 0 || first.bytes > MOST_INSPECTED_BYTES || !rules.source.reading.is_strict {
+    if first.bytes > MOST_INSPECTED_BYTES || !rules.source.reading.is_strict {
         return Ok(false);
     }
-    let plan = core.executable_plan(first.hash).await?;
+    let plan = core.whole_plan(root).await?;
     let has_old_rules = drift::of_migration(core, migration.id).await.is_some_and(|one| one.effect.summary().is_some());
     if has_old_rules || plan.source.files.len() > FEW_FILES {
         return Ok(false);

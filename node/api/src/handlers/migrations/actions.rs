@@ -6,18 +6,14 @@ use std::time::Duration;
 use axum::Json;
 use futures::stream::{self, StreamExt};
 use skein_decisions::commit::guest::empty_until;
-use skein_decisions::index::omissions;
 use skein_ledger::access::{Permission, forbidden};
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Answer, Entry, Migration, Phase};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
-use skein_model::plan::Plan;
 use skein_model::problem::Problem;
-use skein_node_runtime::core::Core;
 use skein_node_runtime::fleet::view::source;
-use skein_node_runtime::published::FollowError;
-use skein_node_runtime::round::unchanged::is_unchanged;
+use skein_node_runtime::round::unchanged::unchanged_table;
 use skein_policy::{Approval, Approver};
 use skein_protocol::api::{
     ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest, UnchangedTable,
@@ -25,7 +21,6 @@ use skein_protocol::api::{
 
 use super::versions;
 use crate::Api;
-use crate::anomalies::anomalies;
 use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
 use crate::request::deciders::{check_team, of_policy};
@@ -100,23 +95,6 @@ pub(crate) async fn unchanged(
     let judged = stream::iter(migrations).map(judge).buffer_unordered(core.budget.size());
     let judged: Vec<_> = judged.take_until(tokio::time::sleep(SEARCH_TIME)).collect().await;
     Ok(Json(judged.into_iter().flatten().collect()))
-}
-
-async fn unchanged_table(core: &Core, id: MigrationId) -> Result<Option<UnchangedTable>, FollowError> {
-    let Some(migration) = core.ledger.read(|state| state.migration(id).cloned()) else { return Ok(None) };
-    if !is_unchanged(core, id).await? {
-        return Ok(None);
-    }
-    let may_have_remarks = match migration.first_intent().filter(|_| migration.round_count() == 0) {
-        None => true,
-        Some(intent) => {
-            let plan: Plan = core.document("the plan", intent.plan).await?;
-            let evidence = core.commit_record(intent.evidence).await?.evidence;
-            !omissions::of_table(&plan, Some(&evidence), None).is_empty()
-                || !anomalies(core, &migration, Some(&plan)).await?.causes.is_empty()
-        }
-    };
-    Ok(Some(UnchangedTable { migration: id, may_have_remarks }))
 }
 
 /// Records `entry` for those of the migrations that the caller may operate.
