@@ -18,7 +18,8 @@ const FIRST_INTERVAL: Duration = Duration::from_millis(8);
 const LAST_INTERVAL: Duration = Duration::from_millis(250);
 /// A status costs the node time for each table of the policy, so a large policy is polled less often.
 const INTERVAL_PER_TABLE: Duration = Duration::from_micros(200);
-const LONGEST_INTERVAL: Duration = Duration::from_secs(2);
+/// Up to 50,000 tables, the polls take a constant share of the node's time.
+const LONGEST_INTERVAL: Duration = Duration::from_secs(10);
 /// For this long, a bar that does not move needs no explanation.
 const SILENCE: Duration = Duration::from_secs(5);
 /// Migrations that the document lists.
