@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use serde::Serialize;
 use skein_protocol::api::{MigrationRow, NextKind, Status, WorkOutcome};
+use skein_terminal::Stream;
 
 use super::{attention, status};
 use crate::client::Client;
@@ -20,6 +21,10 @@ const LAST_INTERVAL: Duration = Duration::from_millis(250);
 const INTERVAL_PER_TABLE: Duration = Duration::from_micros(200);
 /// Up to 50,000 tables, the polls take a constant share of the node's time.
 const LONGEST_INTERVAL: Duration = Duration::from_secs(10);
+/// The end may be near once only so many migrations are active.
+const FEW_ACTIVE: u32 = 50;
+/// Less than a node needs for the smallest table.
+const TIME_PER_ACTIVE: Duration = Duration::from_millis(2);
 /// For this long, a bar that does not move needs no explanation.
 const SILENCE: Duration = Duration::from_secs(5);
 /// Migrations that the document lists.
@@ -127,9 +132,12 @@ fn watch(
             progress.end(waiting.map_or("", |step| step.summary.as_str()));
         }
         progress.show_status(&status);
-        let usual = poll_interval(began, status.phases.values().sum());
+        let mut longest = poll_interval(began, status.phases.values().sum());
         let active = status.phases.iter().filter(|(phase, _)| phase.is_active()).map(|(_, count)| count).sum();
-        interval = next_interval(interval, were_active, active).min(usual);
+        if !Stream::Err.is_terminal() {
+            longest = longest.max(interval_without_bar(active));
+        }
+        interval = next_interval(interval, were_active, active).min(longest);
         were_active = active;
         std::thread::sleep(interval);
     }
@@ -139,6 +147,11 @@ fn watch(
 pub(crate) fn poll_interval(began: Instant, tables: u32) -> Duration {
     let for_size = (INTERVAL_PER_TABLE * tables).min(LONGEST_INTERVAL);
     (began.elapsed() / 50).clamp(FIRST_INTERVAL, LAST_INTERVAL).max(for_size)
+}
+
+/// Without a bar to redraw, no status is needed before the active migrations can have ended.
+fn interval_without_bar(active: u32) -> Duration {
+    (TIME_PER_ACTIVE * active.saturating_sub(FEW_ACTIVE)).min(SILENCE)
 }
 
 /// Half the time that the active migrations need at the last interval's rate, so the end is seen when it comes.
@@ -168,6 +181,13 @@ mod tests {
         });
         let status = final_status(&client(vec![lagging]), "p", || false).unwrap();
         assert_eq!(status.outcome, Some(WorkOutcome::Paused));
+    }
+
+    #[test]
+    fn a_wait_without_a_bar_pauses_longer_only_while_many_migrations_are_active() {
+        assert_eq!(interval_without_bar(FEW_ACTIVE), Duration::ZERO);
+        assert_eq!(interval_without_bar(550), Duration::from_secs(1));
+        assert_eq!(interval_without_bar(50_000), SILENCE);
     }
 
     #[test]
