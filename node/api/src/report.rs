@@ -10,7 +10,7 @@ use skein_ledger::{BatchState, Migration, Phase};
 use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_model::hash::Hash256;
-use skein_model::ids::{BatchId, TableName};
+use skein_model::ids::{BatchId, MigrationId, TableName};
 use skein_model::plan::{Batch, Plan, StageKind};
 use skein_model::problem::Code;
 use skein_model::round::TargetHead;
@@ -19,7 +19,8 @@ use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::planning::drift;
 use skein_node_runtime::published::documents;
 use skein_planner::script::printable::printable_script;
-use skein_protocol::api::{EvidenceRows, ReaderHint, Report, TrafficReport};
+use skein_protocol::api::{EvidenceRows, ReaderHint, Report, SkippedComparisons, TableOutline, TrafficReport};
+use skein_protocol::notes::notable;
 
 use super::anomalies::anomalies;
 use super::disclosure::Disclosure;
@@ -97,6 +98,35 @@ pub async fn report(core: &Core, caller: &Caller, migration: &Migration) -> Resu
     report::later::lead_with_warnings(&mut report);
     report.rows = report.table.as_ref().map(|table| EvidenceRows::of(table, plan.as_ref())).unwrap_or_default();
     Ok(report)
+}
+
+/// `None` unless the migration is committed. An outline has no value of the table, so it needs no [`Disclosure`].
+pub(crate) async fn outline(core: &Core, id: MigrationId) -> Result<Option<TableOutline>, DocumentError> {
+    let documents = core.ledger.read(|state| {
+        let migration = state.migration(id).filter(|one| one.phase == Phase::Committed)?;
+        let is_whole_copy = migration.round_count() == 0 && migration.published_window().is_none();
+        let intent = if is_whole_copy { migration.first_intent() } else { None };
+        Some((migration.first_plan()?.hash, intent.map(|intent| intent.evidence)))
+    });
+    let Some((plan, evidence)) = documents else { return Ok(None) };
+    let plan = drift::plan_in_force(core, plan).await?;
+    let is_plain = match evidence {
+        // Evidence that cannot be read is left to the report, which names the problem.
+        Some(blob) => core.commit_record(blob).await.is_ok_and(|record| is_plain_copy(&plan, &record.evidence)),
+        None => false,
+    };
+    let sources = plan.sources().iter().map(|source| (source.dataset.clone(), source.location.clone())).collect();
+    Ok(Some(TableOutline { migration: id, sources, is_plain }))
+}
+
+fn is_plain_copy(plan: &Plan, evidence: &TableEvidence) -> bool {
+    evidence.removed.is_empty()
+        && evidence.rejects.is_none()
+        && evidence.change.is_none()
+        && evidence.anomalies.as_ref().is_none_or(|scoring| scoring.findings.is_empty())
+        && !SkippedComparisons::of(plan).checksums
+        && notable(&plan.notes).is_empty()
+        && omissions::of_table(plan, Some(evidence), None).is_empty()
 }
 
 /// Everybody who sees a migration gets its report, so it has no sample rows.

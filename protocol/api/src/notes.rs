@@ -22,6 +22,57 @@ pub fn sentences_beside(notes: &Notes, omissions: &Omissions) -> Vec<String> {
     notes.iter().filter(|note| !note.kind().repeats(omissions)).map(shown_note).collect()
 }
 
+/// The notes that a brief result shows.
+#[must_use]
+pub fn notable(notes: &Notes) -> Notes {
+    let mut shown = notes.clone();
+    shown.retain(|kind| !is_routine(kind));
+    shown.extend(type_hint(notes));
+    shown
+}
+
+/// One hint for all tables of a merge, without the columns whose values a rule replaces.
+fn type_hint(notes: &Notes) -> Option<TextNote> {
+    let mut hinted: Vec<String> = Vec::new();
+    let mut ruled = Vec::new();
+    let mut may_be_null = false;
+    for kind in notes.kinds() {
+        match kind.unmerged() {
+            NoteKind::Text(TextNote::MayConvert { columns, has_null_words }) => {
+                hinted.extend_from_slice(columns);
+                may_be_null |= has_null_words;
+            }
+            NoteKind::Rule(
+                RuleNote::Computed { column, .. } | RuleNote::Dropped { column } | RuleNote::Masked { column, .. },
+            ) => ruled.push(column),
+            _ => {}
+        }
+    }
+    hinted.sort();
+    hinted.dedup();
+    hinted.retain(|column| !ruled.contains(&column));
+    (!hinted.is_empty()).then_some(TextNote::MayConvert { columns: hinted, has_null_words: may_be_null })
+}
+
+/// Notes that a sound table has too. Any other kind, including a future one, is always shown.
+fn is_routine(kind: &NoteKind) -> bool {
+    match kind.unmerged() {
+        NoteKind::Text(TextNote::Csv { encoding, has_header, has_decimal_commas, .. }) => {
+            encoding == "UTF-8" && *has_header && !has_decimal_commas
+        }
+        NoteKind::Text(TextNote::JsonLines { encoding, .. }) => encoding == "UTF-8",
+        NoteKind::Source(SourceNote::Undescribed)
+        | NoteKind::Rule(RuleNote::Widened { .. })
+        // One hint stands for these.
+        | NoteKind::Text(TextNote::StaysString { .. } | TextNote::MayConvert { .. })
+        | NoteKind::Text(TextNote::TypesInferred { .. } | TextNote::MoreStayStrings { .. } | TextNote::JsonBeyondLines { .. })
+        // Values that do lose nanoseconds are counted as an omission.
+        | NoteKind::Timestamps(TimestampNote::CutToMicroseconds { .. } | TimestampNote::InstantsKept { .. })
+        | NoteKind::Work(WorkNote::ExpectedFiles { .. } | WorkNote::DeduplicationStages { .. }) => true,
+        _ => false,
+    }
+}
+
 fn reworded(kind: &NoteKind) -> Option<String> {
     Some(match kind {
         NoteKind::MergedTable { table, note } => format!("{table}: {}", reworded(note)?),
@@ -142,6 +193,14 @@ mod tests {
         let notes = Notes::from_iter([in_files(1), changed(1)]);
         let list = Omissions::from_iter([in_files(2), changed(2)]);
         assert_eq!(sentences_beside(&notes, &list), [changed(1).to_string()]);
+    }
+
+    #[test]
+    fn routine_notes_are_not_notable_but_a_hint_on_types_is() {
+        assert!(notable(&Notes::from_iter([SourceNote::Undescribed])).is_empty());
+
+        let hint = Notes::from_iter([TextNote::MayConvert { columns: vec!["n".to_owned()], has_null_words: false }]);
+        assert_eq!(notable(&hint), hint);
     }
 
     #[test]

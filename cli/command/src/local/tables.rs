@@ -1,15 +1,34 @@
 //! Finds the migrations that a command's policy selects, and acts on them.
 
+use std::collections::BTreeMap;
+
 use anyhow::Result;
 use skein_ledger::Phase;
-use skein_model::ids::TableName;
+use skein_model::ids::{MigrationId, TableName};
 use skein_model::plan::PlanSource;
 use skein_policy::Policy;
-use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationRow, PlannedDataset};
+use skein_protocol::api::{
+    Action, ActionAnswer, ActionRequest, MigrationRow, PlannedDataset, SyncRequest, TableOutline,
+};
 
 use super::merge::sources_of;
 use crate::client::{Client, ids};
 use crate::commands::plan::ready;
+
+/// The node reads two documents for each table, and must answer within its time limit.
+const OUTLINES_PER_REQUEST: usize = 200;
+
+pub(super) type Outlines = BTreeMap<MigrationId, TableOutline>;
+
+/// The outlines of those of these migrations that are committed.
+pub(super) fn outlines(client: &Client, migrations: &[MigrationId]) -> Result<Outlines> {
+    let mut all = Outlines::new();
+    for part in migrations.chunks(OUTLINES_PER_REQUEST) {
+        let found: Vec<TableOutline> = client.post("/v1/outlines", &SyncRequest { migrations: part.to_vec() })?;
+        all.extend(found.into_iter().map(|outline| (outline.migration, outline)));
+    }
+    Ok(all)
+}
 
 pub(super) fn is_published(row: &MigrationRow) -> bool {
     row.phase == Phase::Committed || (row.follow.is_some() && row.phase != Phase::RolledBack)
@@ -47,14 +66,6 @@ pub(super) fn with_selected_source(
         }
     }
     Ok(selected)
-}
-
-/// The tables that a published table was copied from. A round that is still stopped hides them, and may have no plan.
-pub(super) fn published_sources(client: &Client, row: &MigrationRow) -> Result<Vec<PlanSource>> {
-    if row.phase != Phase::Committed {
-        return Ok(Vec::new());
-    }
-    Ok(planned_sources(&client.part_of(row.id, "plan")?))
 }
 
 pub(super) fn planned_sources(one: &PlannedDataset) -> Vec<PlanSource> {

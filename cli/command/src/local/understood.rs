@@ -2,12 +2,12 @@
 
 use itertools::Itertools;
 use skein_model::ids::TableName;
-use skein_model::note::{NoteKind, Notes, RuleNote, SourceNote, TextNote, TimestampNote, WorkNote};
+use skein_model::note::Notes;
 use skein_model::omission::{OmissionKind, Omissions};
 use skein_model::plan::PlanSource;
 use skein_model::source::{SourceColumn, SourceFormat};
 use skein_protocol::api::Report;
-use skein_protocol::notes::sentences_beside;
+use skein_protocol::notes::{notable, sentences_beside};
 
 use crate::output::{self, Tone, counted, one_line, some_of};
 
@@ -64,54 +64,7 @@ fn is_partition_of(source: &PlanSource, column: &SourceColumn) -> bool {
 
 /// The notes that are shown, beside the `omissions`.
 pub(super) fn sentences(notes: &Notes, omissions: &Omissions) -> Vec<String> {
-    let mut shown = notes.clone();
-    if !output::is_verbose() {
-        shown.retain(|kind| !is_routine(kind));
-        shown.extend(type_hint(notes));
-    }
-    sentences_beside(&shown, omissions)
-}
-
-/// One hint for all tables of a merge, without the columns whose values a rule replaces.
-fn type_hint(notes: &Notes) -> Option<TextNote> {
-    let mut hinted: Vec<String> = Vec::new();
-    let mut ruled = Vec::new();
-    let mut may_be_null = false;
-    for kind in notes.kinds() {
-        match kind.unmerged() {
-            NoteKind::Text(TextNote::MayConvert { columns, has_null_words }) => {
-                hinted.extend_from_slice(columns);
-                may_be_null |= has_null_words;
-            }
-            NoteKind::Rule(
-                RuleNote::Computed { column, .. } | RuleNote::Dropped { column } | RuleNote::Masked { column, .. },
-            ) => ruled.push(column),
-            _ => {}
-        }
-    }
-    hinted.sort();
-    hinted.dedup();
-    hinted.retain(|column| !ruled.contains(&column));
-    (!hinted.is_empty()).then_some(TextNote::MayConvert { columns: hinted, has_null_words: may_be_null })
-}
-
-/// Notes that a sound table has too. Any other kind, including a future one, is always shown.
-fn is_routine(kind: &NoteKind) -> bool {
-    match kind.unmerged() {
-        NoteKind::Text(TextNote::Csv { encoding, has_header, has_decimal_commas, .. }) => {
-            encoding == "UTF-8" && *has_header && !has_decimal_commas
-        }
-        NoteKind::Text(TextNote::JsonLines { encoding, .. }) => encoding == "UTF-8",
-        NoteKind::Source(SourceNote::Undescribed)
-        | NoteKind::Rule(RuleNote::Widened { .. })
-        // One hint stands for these.
-        | NoteKind::Text(TextNote::StaysString { .. } | TextNote::MayConvert { .. })
-        | NoteKind::Text(TextNote::TypesInferred { .. } | TextNote::MoreStayStrings { .. } | TextNote::JsonBeyondLines { .. })
-        // Values that do lose nanoseconds are counted as an omission.
-        | NoteKind::Timestamps(TimestampNote::CutToMicroseconds { .. } | TimestampNote::InstantsKept { .. })
-        | NoteKind::Work(WorkNote::ExpectedFiles { .. } | WorkNote::DeduplicationStages { .. }) => true,
-        _ => false,
-    }
+    if output::is_verbose() { sentences_beside(notes, omissions) } else { sentences_beside(&notable(notes), omissions) }
 }
 
 /// Each note once, with its tables.

@@ -183,6 +183,7 @@ fn of_migrations() -> Vec<Route> {
             "Those of these tables that certainly need neither a sync nor a quick verification; records nothing",
             actions::unchanged,
         ),
+        Route::post("/v1/outlines", "The sources of published tables, and which are plain copies", actions::outlines),
         Route::get(
             "/v1/migrations/{id}/rounds",
             "The rounds of a published table with their evidence, the newest first",

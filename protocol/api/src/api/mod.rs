@@ -75,7 +75,9 @@ pub use migrations::rounds::{
 };
 pub use migrations::traffic::{ConnectionTraffic, TrafficReport};
 pub use migrations::verification::{RollbackPreview, RollbackRequest, VerificationStatus, VerifyRequest};
-pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report, StoryItem};
+pub use migrations::{
+    BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report, StoryItem, TableOutline,
+};
 pub(crate) use next_step::is_plain_name;
 pub use next_step::{NextKind, NextStep};
 pub use policies::diff::{DiffGroup, DiffKind, DiffLine, DiffOverview, DiffSign, PlanDiff};

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
+use skein_ledger::Phase;
 use skein_model::ids::TableName;
 use skein_model::pages::Page;
 use skein_model::plan::PlanSource;
@@ -17,7 +18,7 @@ use crate::local::advice;
 use crate::local::node::plan_afresh;
 use crate::local::source::list_paths;
 use crate::local::state::{LedgerFolder, RecordedSettings, Settings, are_nested, is_within};
-use crate::local::tables::{is_published, planned_sources, published_sources};
+use crate::local::tables::{is_published, planned_sources};
 use crate::output;
 
 /// The refusal to update a published table with other rules or options than those of its copy.
@@ -145,8 +146,9 @@ pub(in crate::local) fn read_otherwise(
     let has_flags = ["description", "csvHeader", "csv"].iter().any(|key| !connections["legacy"][key].is_null());
     let mut before = BTreeMap::new();
     let mut changed = Vec::new();
-    for row in published {
-        for source in published_sources(client, row)? {
+    // A round that is still stopped hides the table's sources, and may have no plan.
+    for row in published.iter().filter(|row| row.phase == Phase::Committed) {
+        for source in planned_sources(&client.part_of(row.id, "plan")?) {
             let reading = policy.spec.source.reading_of(&source.dataset);
             if source.reading.exclude_files.iter().any(|pattern| !reading.exclude_files.contains(pattern)) {
                 changed.push(source.dataset.to_string());

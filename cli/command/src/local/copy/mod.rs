@@ -25,7 +25,7 @@ use super::node::{CONFIG, OwnNode, refuse_references};
 use super::rules::{COPY_POLICY, PolicyArguments, excluding, narrowed, policy_of};
 use super::source::{check_outside, is_iceberg, legacy, table_of, tell_assumption};
 use super::state::{LedgerFolder, LedgerLock, Ledgers, RecordedSettings, Settings, Sharing};
-use super::tables::{act, is_published, selected, selected_among, with_selected_source};
+use super::tables::{Outlines, act, is_published, outlines, selected, selected_among, with_selected_source};
 use crate::args::CopyArgs;
 use crate::client::{Client, ids, refused_ids};
 use crate::commands::{status, wait};
@@ -34,7 +34,7 @@ use crate::input::on_interrupt;
 use crate::output::{self, note};
 use earlier::OtherRules;
 use overlap::Overlap;
-use recheck::{Rechecks, Unchanged};
+use recheck::Unchanged;
 use result::CopiedTable;
 
 /// A policy that names so many tables stays within the size limit of documents.
@@ -181,10 +181,9 @@ impl CopyJob<'_> {
         })?;
         let mut answered = self.policy.clone();
         losses::add_answers(&node.client, &mut answered, &self.arguments.accept)?;
-        settle_earlier_work(&node.client, &excluding(self.policy, sharing.foreign.keys())?)?;
-        let mut all = node.client.all_migrations(&[])?;
+        let mut all = settle_earlier_work(&node.client, &excluding(self.policy, sharing.foreign.keys())?)?;
         let mut recorded = RecordedSettings::of(&node.client, ledger, &all)?;
-        if ledger.summarise(&node.client, &recorded, &BTreeSet::new())? {
+        if ledger.summarise(&node.client, &recorded, &Outlines::new())? {
             node.stop()?;
             (sharing, connections) = self.shared_in(ledger)?;
             node = ledger.start(CONFIG, &connections)?;
@@ -210,12 +209,10 @@ impl CopyJob<'_> {
         }
 
         let job = CopyJob { connections: &connections, policy: &policy, applied: &applied, ..self };
-        let (rechecks, unused_masks) = job.update(&node.client, ledger, published, &unchanged)?;
-        let rows = selected(&node.client, &policy)?;
+        let (mut tables, unused_masks) = job.update(&node.client, ledger, published, &unchanged)?;
         if sharing.has_other_sources() {
-            warn_of_dropped(&unpublished, &rows);
+            warn_of_dropped(&unpublished, &tables);
         }
-        let mut tables = result::gather(&node.client, &ledger.path, &rows, rechecks)?;
         node.stop()?;
         // Two commands that hold one ledger each must not wait for the other's.
         drop(lock);
@@ -225,9 +222,9 @@ impl CopyJob<'_> {
 }
 
 /// Names the stopped tables of other sources. This command's policy does not have them, so no status shows them any more.
-fn warn_of_dropped(unpublished: &[MigrationRow], own: &[MigrationRow]) {
+fn warn_of_dropped(unpublished: &[MigrationRow], own: &[CopiedTable]) {
     let stopped = unpublished.iter().filter(|row| row.phase.is_stopped());
-    let dropped = stopped.filter(|row| own.iter().all(|one| one.dataset != row.dataset));
+    let dropped = stopped.filter(|row| own.iter().all(|one| one.row().dataset != row.dataset));
     let names = output::some_of(dropped.map(|row| &row.dataset));
     if !names.is_empty() {
         note!("warning: an earlier copy has not published {names}. Only repeating that copy shows the cause again.");
@@ -243,7 +240,7 @@ impl CopyJob<'_> {
         ledger: &LedgerFolder,
         mut published: Vec<MigrationRow>,
         unchanged: &Unchanged,
-    ) -> Result<(Rechecks, Vec<UnusedMask>)> {
+    ) -> Result<(Vec<CopiedTable>, Vec<UnusedMask>)> {
         let Self { arguments, connections, policy, settings, .. } = self;
         published.retain(|row| !unchanged.contains_key(&row.id));
         if arguments.anew && !published.is_empty() {
@@ -258,18 +255,21 @@ impl CopyJob<'_> {
             kept.retain(|row| is_published(row) && !unchanged.contains_key(&row.id));
             earlier::check_reading(client, &kept, connections, policy)?;
         }
-        let Copied { earlier, unused_masks } = copy(client, ledger, self)?;
+        let Copied { earlier, unused_masks, mut finished } = copy(client, ledger, self)?;
         let mut rechecks = recheck::run(client, earlier, unchanged, arguments.verify)?;
-        if rechecks.keys().all(|id| unchanged.contains_key(id)) {
-            return Ok((rechecks, unused_masks));
+        let mut rows = selected_among(client, policy, finished.all)?;
+        if rechecks.keys().any(|id| !unchanged.contains_key(id)) {
+            let gone = anew::gone(client, selected(client, policy)?)?;
+            if !gone.is_empty() {
+                anew::roll_back(client, &gone, "gone from the catalog, and copied again")?;
+                let again = copy(client, ledger, self)?;
+                let kept: BTreeSet<_> = ids(&again.earlier);
+                rechecks.retain(|id, _| kept.contains(id));
+                finished.copied.extend(again.finished.copied);
+            }
+            rows = selected(client, policy)?;
         }
-        let gone = anew::gone(client, selected(client, policy)?)?;
-        if !gone.is_empty() {
-            anew::roll_back(client, &gone, "gone from the catalog, and copied again")?;
-            let kept: BTreeSet<_> = ids(&copy(client, ledger, self)?.earlier);
-            rechecks.retain(|id, _| kept.contains(id));
-        }
-        Ok((rechecks, unused_masks))
+        Ok((result::gather(client, &ledger.path, &rows, rechecks, &finished.copied)?, unused_masks))
     }
 
     /// Updates the tables whose targets exist because a command with another SOURCE has published them, and replaces their results.
@@ -324,21 +324,24 @@ impl CopyJob<'_> {
         }
         let mut policy = narrowed(self.applied, shared.iter().map(|row| &row.dataset))?;
         losses::add_answers(&node.client, &mut policy, &self.arguments.accept)?;
-        settle_earlier_work(&node.client, &policy)?;
-        let published = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
+        let all = settle_earlier_work(&node.client, &policy)?;
+        let published = selected_among(&node.client, &policy, all)?.into_iter().filter(is_published).collect();
         // The ledger's own command finishes this work if it is interrupted.
         let job = CopyJob { source: &overlap.source, policy: &policy, applied: &policy, ..self };
-        let (rechecks, _) = job.update(&node.client, &overlap.ledger, published, &Unchanged::new())?;
-        let tables = result::gather(&node.client, &overlap.ledger.path, &selected(&node.client, &policy)?, rechecks)?;
+        let (tables, _) = job.update(&node.client, &overlap.ledger, published, &Unchanged::new())?;
         node.stop().map(|()| tables)
     }
 }
 
 /// Ends what an earlier command left open. Its rollbacks finish, so that each table is either published or not. Its rounds that are
 /// stopped or wait for an approval are discarded: the source may have changed since. A first load that waits is paused, so that
-/// [`copy`] retries it.
-fn settle_earlier_work(client: &Client, policy: &Policy) -> Result<()> {
-    let mut rows = selected(client, policy)?;
+/// [`copy`] retries it. Returns all migrations as they are afterwards.
+fn settle_earlier_work(client: &Client, policy: &Policy) -> Result<Vec<MigrationRow>> {
+    let all = client.all_migrations(&[])?;
+    if all.iter().all(|row| matches!(row.phase, Phase::Committed | Phase::Cancelled)) {
+        return Ok(all);
+    }
+    let mut rows = selected_among(client, policy, all)?;
     if rows.iter().any(|row| row.phase == Phase::RollingBack) {
         wait::until(client, COPY_POLICY, |status| status::count(status, &[Phase::RollingBack]) == 0)?;
         rows = selected(client, policy)?;
@@ -352,7 +355,8 @@ fn settle_earlier_work(client: &Client, policy: &Policy) -> Result<()> {
     let refused = refused_ids(&act(client, Action::Cancel, &rows)?);
     // A round whose commit may have been applied cannot be discarded. If it cannot go on either, its problem is shown at the end.
     rows.retain(|row| refused.contains(&row.id));
-    act(client, Action::Resume, &rows).map(drop)
+    act(client, Action::Resume, &rows)?;
+    client.all_migrations(&[])
 }
 
 fn is_stopped_by_service(row: &MigrationRow) -> bool {
@@ -363,6 +367,14 @@ struct Copied {
     /// The tables that were published before.
     earlier: Vec<MigrationRow>,
     unused_masks: Vec<UnusedMask>,
+    finished: Finished,
+}
+
+/// A ledger that has no work left.
+struct Finished {
+    all: Vec<MigrationRow>,
+    /// The tables that it has just published.
+    copied: Outlines,
 }
 
 /// Copies the tables that are not published yet.
@@ -382,7 +394,7 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
         note!("resuming: {} done already", output::counted_as(done, "batch is", "batches are"));
     }
     let stopped: BTreeSet<_> = before.iter().filter(|row| row.phase.is_stopped()).map(|row| row.id).collect();
-    let mut rows = selected(client, policy)?;
+    let mut rows = if applied.changed { selected(client, policy)? } else { before.clone() };
     let mut retried: Vec<_> =
         rows.iter().filter(|row| row.phase.is_stopped() && stopped.contains(&row.id)).cloned().collect();
     let rolled_back = rows.iter().filter(|row| row.phase == Phase::RolledBack).cloned().collect();
@@ -394,13 +406,16 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
     let earlier: Vec<_> = before.into_iter().filter(is_published).collect();
     let earlier_ids: BTreeSet<_> = ids(&earlier);
     rows.retain(|row| !earlier_ids.contains(&row.id));
-    finish(client, ledger, &rows)?;
-    Ok(Copied { earlier, unused_masks: applied.unused_masks })
+    let finished = finish(client, ledger, &rows)?;
+    Ok(Copied { earlier, unused_masks: applied.unused_masks, finished })
 }
 
 /// Waits until the ledger has no work left, and updates its summary, in which the tables that are being `copied` get new paths.
-fn finish(client: &Client, ledger: &LedgerFolder, copied: &[MigrationRow]) -> Result<()> {
+fn finish(client: &Client, ledger: &LedgerFolder, copied: &[MigrationRow]) -> Result<Finished> {
     wait::until(client, COPY_POLICY, wait::at_rest)?;
-    ledger.summarise(client, &RecordedSettings::read(client, ledger)?, &ids(copied))?;
-    ledger.change_summary(|summary| summary.unfinished = None)
+    let all = client.all_migrations(&[])?;
+    let copied = outlines(client, &ids::<Vec<_>>(copied))?;
+    ledger.summarise(client, &RecordedSettings::of(client, ledger, &all)?, &copied)?;
+    ledger.change_summary(|summary| summary.unfinished = None)?;
+    Ok(Finished { all, copied })
 }

@@ -22,7 +22,7 @@ use crate::commands::migrations::{anomalies, rounds};
 use crate::commands::plan::ready;
 use crate::exit::Exit;
 use crate::local::advice;
-use crate::local::tables::is_published;
+use crate::local::tables::{Outlines, is_published};
 use crate::local::understood::{self, LISTED};
 use crate::output::removals::{self, TableRemoval};
 use crate::output::{self, Table, Tone, counted, counted_as, note, number};
@@ -34,7 +34,7 @@ const PART_LINES: usize = 8;
 /// One selected table, at the end of the command.
 pub(super) struct CopiedTable {
     row: MigrationRow,
-    /// Absent if the result needs nothing from it. Reading the reports would be a third of a run that finds no change.
+    /// Absent if the result needs nothing from it. For small tables, the reports would be a large share of the whole run.
     report: Option<Report>,
     /// The folder of the ledger that records it.
     ledger: PathBuf,
@@ -124,15 +124,20 @@ pub(super) fn gather(
     ledger: &Path,
     rows: &[MigrationRow],
     mut rechecks: Rechecks,
+    copied: &Outlines,
 ) -> Result<Vec<CopiedTable>> {
     let mut tables = Vec::new();
-    let mut has_unremarkable = false;
+    let mut has_earlier_example = false;
+    let mut has_new_example = false;
     for row in rows {
         let mut recheck = rechecks.remove(&row.id);
-        let is_unremarkable = recheck.as_ref().is_some_and(|recheck| recheck.is_unremarkable);
-        // The first of them may be the example of how to read a table.
-        let needs_report = !is_unremarkable || !has_unremarkable || !output::is_text();
-        has_unremarkable |= is_unremarkable;
+        let (is_unremarkable, has_example) = match &recheck {
+            Some(recheck) => (recheck.is_unremarkable, &mut has_earlier_example),
+            None => (is_plain_copy(row, copied) && !output::is_verbose(), &mut has_new_example),
+        };
+        // The first of each kind stands for the others in the remarks, and may be the example of how to read a table.
+        let needs_report = !is_unremarkable || !*has_example || !output::is_text();
+        *has_example |= is_unremarkable;
         let report: Option<Report> = if needs_report { Some(client.part_of(row.id, "report")?) } else { None };
         let mut is_shared = row.is_change;
         if let Some(recheck) = recheck.as_mut().filter(|recheck| recheck.checked == Checked::Rows) {
@@ -158,6 +163,15 @@ pub(super) fn gather(
         table.source = ready(&planned).map(|plan| plan.source.clone());
     }
     Ok(tables)
+}
+
+/// Whether the row of a table that this command has `copied` has all that a brief result says of it.
+fn is_plain_copy(row: &MigrationRow, copied: &Outlines) -> bool {
+    row.phase == Phase::Committed
+        && row.follow.is_none()
+        && row.warnings.is_empty()
+        && row.problem.is_none()
+        && copied.get(&row.id).is_some_and(|outline| outline.is_plain)
 }
 
 pub(super) fn show(

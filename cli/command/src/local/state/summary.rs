@@ -10,7 +10,7 @@ use anyhow::Result;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use skein_model::ids::{MigrationId, TableName};
+use skein_model::ids::TableName;
 use skein_policy::Policy;
 use skein_protocol::api::ApplyAnswer;
 
@@ -20,7 +20,7 @@ use super::settings::{RecordedSettings, Settings};
 use super::sharing::is_within;
 use crate::client::{Client, refusal_code};
 use crate::files::{read_json, replace};
-use crate::local::tables::{is_published, published_sources};
+use crate::local::tables::{Outlines, is_published, outlines};
 
 const FILE: &str = "summary.json";
 
@@ -99,26 +99,37 @@ impl LedgerFolder {
         applied
     }
 
-    /// Updates the summary from the ledger, and returns whether a path has changed. It reads only the plans of the tables that were
-    /// just `copied` or have no path yet.
+    /// A metastore names its tables itself.
+    fn names_tables_by_path(&self) -> Result<bool> {
+        let connection = &self.connections()?["legacy"];
+        Ok(connection["kind"] == "hive-files" || connection["tablesAt"].is_string())
+    }
+
+    /// Updates the summary from the ledger, and returns whether a path has changed. Only the tables that were just `copied` or
+    /// have no path yet get one.
     pub(in crate::local) fn summarise(
         &self,
         client: &Client,
         recorded: &RecordedSettings,
-        copied: &BTreeSet<MigrationId>,
+        copied: &Outlines,
     ) -> Result<bool> {
         let tables = &recorded.tables;
-        let connection = &self.connections()?["legacy"];
         let before = self.summary()?.paths;
         let mut paths = before.clone();
-        // A metastore names its tables itself.
-        if connection["kind"] == "hive-files" || connection["tablesAt"].is_string() {
-            let rows = tables.values().map(|table| &table.row);
+        let mut pathless = Vec::new();
+        for (id, table) in tables {
+            if !copied.contains_key(id) && !before.contains_key(&table.row.dataset) {
+                pathless.push(*id);
+            }
+        }
+        let needs_paths = !copied.is_empty() || !pathless.is_empty();
+        if needs_paths && self.names_tables_by_path()? {
+            let others = outlines(client, &pathless)?;
             let mut found = BTreeMap::new();
-            for row in rows.filter(|row| copied.contains(&row.id) || !before.contains_key(&row.dataset)) {
+            for outline in tables.keys().filter_map(|id| copied.get(id).or(others.get(id))) {
                 // A node would take `${…}` for a reference to a secret.
-                let sources = published_sources(client, row)?.into_iter().filter(|one| !one.location.contains("${"));
-                found.extend(sources.map(|source| (source.location, source.dataset)));
+                let sources = outline.sources.iter().filter(|(_, path)| !path.contains("${"));
+                found.extend(sources.map(|(table, path)| (path.clone(), table.clone())));
             }
             paths.retain(|_, path| !found.contains_key(path));
             paths.extend(found.into_iter().map(|(path, table)| (table, path)));

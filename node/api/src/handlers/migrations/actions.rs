@@ -16,12 +16,13 @@ use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::round::unchanged::unchanged_table;
 use skein_policy::{Approval, Approver};
 use skein_protocol::api::{
-    ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest, UnchangedTable,
+    ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest, TableOutline, UnchangedTable,
 };
 
 use super::versions;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
+use crate::report::outline;
 use crate::request::auth::Caller;
 use crate::request::deciders::{check_team, of_policy};
 use crate::request::extract::{Call, JsonBody, reason};
@@ -95,6 +96,18 @@ pub(crate) async fn unchanged(
     let judged = stream::iter(migrations).map(judge).buffer_unordered(core.budget.size());
     let judged: Vec<_> = judged.take_until(tokio::time::sleep(SEARCH_TIME)).collect().await;
     Ok(Json(judged.into_iter().flatten().collect()))
+}
+
+pub(crate) async fn outlines(
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<SyncRequest>,
+) -> JsonResult<Vec<TableOutline>> {
+    let (migrations, _) = operable(&api, &caller, request.migrations, Vec::new(), "the outlines").await?;
+    let mut outlines = Vec::new();
+    for id in migrations {
+        outlines.extend(outline(&api.core, id).await?);
+    }
+    Ok(Json(outlines))
 }
 
 /// Records `entry` for those of the migrations that the caller may operate.

@@ -96,6 +96,7 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
         ("/v1/proposals/{number}/dismiss", json!({ "reason": "x" })),
         ("/v1/actions", json!({ "action": "pause", "migrations": [id], "reason": "x" })),
         ("/v1/actions", json!({ "action": "resume", "migrations": [id], "seen": seen, "reason": "x" })),
+        ("/v1/outlines", json!({ "migrations": [id] })),
         ("/v1/unchanged", json!({ "migrations": [id] })),
         ("/v1/sync", json!({ "migrations": [id] })),
         ("/v1/verify", json!({ "migrations": [id] })),

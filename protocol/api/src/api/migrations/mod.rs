@@ -300,6 +300,19 @@ impl Report {
     }
 }
 
+/// The sources of a published table, and whether its report has more to say than its row.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TableOutline {
+    /// Its migration.
+    pub migration: MigrationId,
+    /// Each source table with its location.
+    pub sources: Vec<(TableName, String)>,
+    /// True if it certainly is a first copy of all source rows into a new table, with equal checksums, only routine notes, and no
+    /// omissions or anomalies.
+    pub is_plain: bool,
+}
+
 /// A query that checks the source's checksum without Skein.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
