@@ -29,6 +29,16 @@ pub enum BlockingError {
     Lost,
 }
 
+impl BlockingError {
+    /// Runs `work` on this thread.
+    ///
+    /// # Errors
+    /// When the work panicked.
+    pub fn catch<T>(work: impl FnOnce() -> T) -> Result<T, Self> {
+        catch_unwind(AssertUnwindSafe(work)).map_err(|panic| Self::Panicked(panic_text(panic.as_ref())))
+    }
+}
+
 impl dyn Blocking {
     /// Runs `work` and returns its result.
     ///
@@ -43,15 +53,11 @@ impl dyn Blocking {
     async fn call_erased(&self, work: Box<dyn FnOnce() -> Erased + Send>) -> Result<Erased, BlockingError> {
         let (answer, answered) = oneshot::channel();
         let work = move || {
-            let result = catch_unwind(AssertUnwindSafe(work)).map_err(|panic| panic_text(panic.as_ref()));
             // The caller may have gone; the work is done all the same.
-            let _ = answer.send(result);
+            let _ = answer.send(BlockingError::catch(work));
         };
         self.run(Box::new(work)).await;
-        match answered.await {
-            Ok(result) => result.map_err(BlockingError::Panicked),
-            Err(_) => Err(BlockingError::Lost),
-        }
+        answered.await.unwrap_or(Err(BlockingError::Lost))
     }
 }
 

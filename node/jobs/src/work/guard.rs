@@ -13,6 +13,7 @@ use skein_model::data_plane::Survey;
 use skein_model::plan::Plan;
 use skein_model::problem::Problem;
 use skein_model::round::{PartitionScope, TargetVersion};
+use skein_node_runtime::core::Workload;
 use skein_node_runtime::published::listing::list_all;
 
 use super::{Halt, WorkError, Worker, defect};
@@ -86,7 +87,7 @@ impl Worker {
             }
             Ok((guard::borders_on_held(change), outcome))
         };
-        let (borders_on_held, outcome) = match core.compute(decide).await? {
+        let (borders_on_held, outcome) = match core.compute_as(Workload::of(plan), decide).await? {
             Ok(passed) => passed,
             Err(problem) => return Ok(GuardVerdict::Refused(problem)),
         };

@@ -11,6 +11,7 @@ use skein_model::data_plane::{Failure, StagedRound};
 use skein_model::evidence::TableEvidence;
 use skein_model::plan::Plan;
 use skein_model::source::SourceFiles;
+use skein_node_runtime::core::Workload;
 
 use super::stage::Staged;
 use super::{Halt, WorkError, Worker, defect};
@@ -36,7 +37,7 @@ impl Worker {
             // The index does not know the commits of the table's writers, which a revert must find.
             record.table.version = record.table.version.unsurveyed();
         }
-        let (blob, record) = self.core.store(record).await?;
+        let (blob, record) = self.core.store_as(Workload::of(plan), record).await?;
         let Some(table) = target.table else { return self.recorded(blob, &record).await };
         let removed_rows = record.removal.map_or(0, |removal| removal.rows);
         let plan = self.plan_hash()?;

@@ -33,7 +33,7 @@ use super::witness::Heard;
 use super::{Halt, WorkError, Worker, defect};
 use crate::job::{End, JobError};
 
-use skein_node_runtime::core::DocumentError;
+use skein_node_runtime::core::{DocumentError, Workload};
 use skein_node_runtime::planning::inputs::{FolderCheck, check_folders};
 use skein_node_runtime::published::losses::answers;
 use skein_node_runtime::published::pages::with_sections;
@@ -107,9 +107,9 @@ impl Worker {
             evidence.witness = self.testimony(&plan, heard, &outcome.batches)?;
         }
         if plan.anomalies.is_some() {
-            let (plan, expected, now) = (plan.clone(), self.expected(), self.core.now());
-            (evidence.anomalies, outcome) =
-                self.core.compute(move || (outcome.score(&plan, &expected, now), outcome)).await?;
+            let (shared, expected, now) = (plan.clone(), self.expected(), self.core.now());
+            let score = move || (outcome.score(&shared, &expected, now), outcome);
+            (evidence.anomalies, outcome) = self.core.compute_as(Workload::of(&plan), score).await?;
         }
 
         let StagedCommit { target, rejects, .. } = commit;
@@ -199,7 +199,7 @@ impl Worker {
             tasks.aggregate(&checks, &lent.view(), &lent.parts);
             (tasks, prepared, lent)
         };
-        let (tasks, mut prepared, lent) = self.core.compute(divide).await?;
+        let (tasks, mut prepared, lent) = self.core.compute_as(Workload::of(plan), divide).await?;
         *commit = lent;
         if !tasks.is_large {
             return Ok(None);
@@ -280,12 +280,13 @@ impl Worker {
             None
         };
         let results = self.load_last_results(plan).await?;
+        let workload = Workload::of(plan);
         let (plan, run) = (plan.clone(), self.context.fence.run);
         let mode = self.policy_in_force(&self.migration()?).and_then(|policy| policy.spec.target.change_mode());
         let decide = move || {
             RoundOutcome::of(index.unwrap_or_else(|| TableIndex::before(&plan, run)), &plan, mode, run, results)
         };
-        Ok(self.core.compute(decide).await?)
+        Ok(self.core.compute_as(workload, decide).await?)
     }
 
     async fn judge_losses(

@@ -44,6 +44,7 @@ use skein_model::secret::Secrets;
 use skein_model::shown::panic_text;
 use skein_node_cluster::env::Env;
 use skein_node_cluster::fabric::Address;
+use skein_node_cluster::host::BlockingError;
 use skein_node_cluster::ledger::{Ledger, LedgerError, SlowNetwork};
 use skein_node_cluster::pki::{Authority, Identity};
 use skein_policy::Policy;
@@ -55,6 +56,7 @@ use crate::metrics::Metrics;
 use budget::{Budget, Waiting};
 use membership::Fleet;
 use parking_lot::Mutex;
+pub use plans::Workload;
 use skein_node_config::Config;
 use supervisor::SupervisorHandle;
 
@@ -426,9 +428,20 @@ impl Core {
     }
 
     /// Stores a document as a blob, in canonical JSON; it is durable when this returns.
-    pub async fn store<T: Serialize + Send + 'static>(&self, document: T) -> Result<(Hash256, T), DocumentError> {
+    pub fn store<T: Serialize + Send + 'static>(
+        &self,
+        document: T,
+    ) -> impl Future<Output = Result<(Hash256, T), DocumentError>> {
+        self.store_as(Workload::Any, document)
+    }
+
+    /// Like [`Self::store`], for a document that grows with a plan.
+    pub async fn store_as<T>(&self, workload: Workload, document: T) -> Result<(Hash256, T), DocumentError>
+    where
+        T: Serialize + Send + 'static,
+    {
         let work = move || canonical_json(&document).map(|json| (json, document));
-        let (json, document) = self.compute(work).await?.map_err(|error| bad("a document", &error))?;
+        let (json, document) = self.compute_as(workload, work).await?.map_err(|error| bad("a document", &error))?;
         let has_pages = !skein_model::pages::named_by(json.as_bytes()).is_empty();
         match self.ledger.blobs().put(json.into_bytes()).await {
             Ok(hash) if has_pages => self.ensure_pages(hash).await.map(|()| (hash, document)),
@@ -474,18 +487,28 @@ impl Core {
     }
 
     /// Runs work that needs the processor for a while. A panic of it is a bad document.
-    pub async fn compute<T: Send + 'static>(
+    pub fn compute<T: Send + 'static>(
         &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = Result<T, DocumentError>> {
+        self.compute_as(Workload::Any, work)
+    }
+
+    /// Like [`Self::compute`], for work that grows with a plan. It may run on the caller's thread, so it must not touch a disk.
+    pub async fn compute_as<T: Send + 'static>(
+        &self,
+        workload: Workload,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, DocumentError> {
         let _computing = Activity::Cpu.begin();
-        match self.env.blocking.call(work).await {
-            Ok(result) => Ok(result),
-            Err(skein_node_cluster::host::BlockingError::Panicked(why)) => {
-                Err(bad("a computation", &format!("it panicked: {why}")))
-            }
-            Err(skein_node_cluster::host::BlockingError::Lost) => Err(LedgerError::Stopping.into()),
-        }
+        let outcome = match workload {
+            Workload::Tiny => BlockingError::catch(work),
+            Workload::Any => self.env.blocking.call(work).await,
+        };
+        outcome.map_err(|error| match error {
+            BlockingError::Panicked(why) => bad("a computation", &format!("it panicked: {why}")),
+            BlockingError::Lost => LedgerError::Stopping.into(),
+        })
     }
 
     /// The policy of a migration, parsed; `None` when another generation has taken its place.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use skein_model::hash::Hash256;
 use skein_model::ids::BatchId;
 use skein_model::pages::{Page, PageRef};
-use skein_model::plan::{Plan, Planned};
+use skein_model::plan::{Plan, PlanKind, Planned};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{LoadedPages, SourceFile, SourceFiles};
 
@@ -15,13 +15,35 @@ use super::{Core, DocumentError, bad};
 /// Pages that are in memory at once in their stored form: about 10 MB.
 const PAGES_AT_ONCE: usize = 128;
 const PAGE: &str = "a page of the plan";
+const TINY_FILES: usize = 16;
+/// Bounds the files that the batches write, whose number the plan does not tell.
+const TINY_BYTES: u64 = 1 << 20;
+
+/// How long the decisions about a plan can take.
+#[derive(Debug, Clone, Copy)]
+pub enum Workload {
+    /// About as long as it takes to wake another thread, so they run in place.
+    Tiny,
+    /// Possibly long enough to stall the async threads.
+    Any,
+}
+
+impl Workload {
+    /// A round is never tiny, because its work also grows with the table's index.
+    #[must_use]
+    pub fn of(plan: &Plan) -> Self {
+        let files = &plan.source.files;
+        let is_tiny = files.len() + plan.found_files().len() <= TINY_FILES && files.bytes() <= TINY_BYTES;
+        if is_tiny && matches!(plan.kind(), PlanKind::FirstCopy) { Self::Tiny } else { Self::Any }
+    }
+}
 
 impl Core {
     /// Gives a plan its layout and its pages. It is refused if it is too large, or if the guard would refuse its commit for its locations.
     pub async fn admit_plan(&self, mut planned: Planned) -> Result<Planned, DocumentError> {
-        let surroundings = match &planned {
-            Planned::Ready(plan) => Some(self.surroundings(plan)),
-            Planned::Refused(_) => None,
+        let (surroundings, workload) = match &planned {
+            Planned::Ready(plan) => (Some(self.surroundings(plan)), Workload::of(plan)),
+            Planned::Refused(_) => (None, Workload::Any),
         };
         let may_pack = self.config.packs_files;
         let sizes = self.config.granularity;
@@ -40,13 +62,13 @@ impl Core {
             }
             skein_planner::format::admit(planned)
         };
-        self.compute(admit).await
+        self.compute_as(workload, admit).await
     }
 
     /// Stores a whole plan, and returns its hash and its root.
     pub async fn store_plan(&self, plan: Box<Plan>) -> Result<(Hash256, Box<Plan>), DocumentError> {
         if !plan.is_paged() {
-            return self.store(plan).await;
+            return self.store_as(Workload::of(&plan), plan).await;
         }
         for pages in plan.pages().chunks(PAGES_AT_ONCE) {
             let pages = pages.to_vec();

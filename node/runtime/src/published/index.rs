@@ -14,7 +14,7 @@ use skein_model::round::TargetHead;
 use super::pages::{INDEX, with_outlines, with_sections};
 use super::reading::condensed_results;
 use super::{Published, documents};
-use crate::core::{Core, DocumentError};
+use crate::core::{Core, DocumentError, Workload};
 
 /// The blobs that an index is built from.
 #[derive(Debug, Clone)]
@@ -73,7 +73,8 @@ impl Published {
             IndexBase::FirstCopy { plan, run, results, record } => {
                 let plan = core.executable_plan(plan).await?;
                 let results = condensed_results(core, &plan, results).await?;
-                let mut index = core.compute(move || TableIndex::of_first(&plan, run, results)).await?;
+                let workload = Workload::of(&plan);
+                let mut index = core.compute_as(workload, move || TableIndex::of_first(&plan, run, results)).await?;
                 if !index.rules.checks.sql.is_empty() {
                     match core.commit_record(record).await {
                         // Without the aggregates, the next checks read the files.

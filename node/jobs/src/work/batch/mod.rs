@@ -15,8 +15,8 @@ use skein_model::ids::BatchId;
 use skein_model::plan::pack::PackMode;
 use skein_model::plan::{BatchKind, Plan};
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::core::DocumentError;
 use skein_node_runtime::core::protection::values::{ValuesOf, WitnessBounds};
+use skein_node_runtime::core::{DocumentError, Workload};
 use skein_node_runtime::planning::inputs::{FolderCheck, check_folders};
 
 use super::super::job::{End, JobError, sort};
@@ -111,7 +111,7 @@ impl Worker {
             result = packing::completed(&plan, pack, result, written);
         }
         let bounds = WitnessBounds::take(result.evidence.witness.as_mut());
-        let (document, result) = self.core.store(result).await?;
+        let (document, result) = self.core.store_as(Workload::of(&plan), result).await?;
         if has_bounds {
             self.core.remember(&ValuesOf::Witness(document), &bounds);
         }
