@@ -3,6 +3,8 @@
 //! A small index is one document, with the records of later rounds applied to it. A large one is a root that names pages, and each
 //! round stores a new root.
 
+use std::sync::Arc;
+
 use skein_decisions::index::{RoundRecord, TableIndex};
 use skein_ledger::following::Following;
 use skein_ledger::migration::Intent;
@@ -71,7 +73,10 @@ impl Published {
         let mut index = match base {
             IndexBase::Stored(blob) => core.document(INDEX, blob).await?,
             IndexBase::FirstCopy { plan, run, results, record } => {
-                let plan = core.executable_plan(plan).await?;
+                let plan = match self.first_plan.clone() {
+                    Some(loaded) => loaded,
+                    None => Arc::new(core.executable_plan(plan).await?),
+                };
                 let results = condensed_results(core, &plan, results).await?;
                 let workload = Workload::of(&plan);
                 let mut index = core.compute_as(workload, move || TableIndex::of_first(&plan, run, results)).await?;

@@ -16,6 +16,8 @@ pub(super) mod sweep;
 
 pub use follow_error::FollowError;
 
+use std::sync::Arc;
+
 use skein_decisions::ownership::owners;
 use skein_ledger::Migration;
 use skein_model::connection::{Ability, is_object};
@@ -23,6 +25,7 @@ use skein_model::data_plane::AbilitiesRequest;
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, Run, TableName, TableUuid};
+use skein_model::plan::Plan;
 use skein_model::problem::Problem;
 use skein_model::round::{TargetHead, TargetVersion};
 
@@ -52,6 +55,8 @@ pub struct Published {
     pub first_location: String,
     /// The source tables after the first one.
     pub(crate) further_sources: Vec<TableName>,
+    /// The first copy's whole plan, if the caller has read it strictly. The index then need not read it again.
+    pub(crate) first_plan: Option<Arc<Plan>>,
     index_blobs: IndexBlobs,
     /// The records of all kept rounds, the newest first.
     records: Vec<Hash256>,
@@ -76,6 +81,7 @@ impl Published {
             version: following.and_then(|following| following.table).map(|table| table.version),
             first_location: intent.table.metadata_location.clone(),
             further_sources: migration.datasets().skip(1).cloned().collect(),
+            first_plan: None,
             index_blobs: IndexBlobs::of(intent, stages, following),
             records: following.iter().flat_map(|following| following.records.iter().rev()).copied().collect(),
         })

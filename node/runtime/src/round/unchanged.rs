@@ -30,29 +30,27 @@ const MOST_INSPECTED_BYTES: u64 = 4 << 20;
 /// `None` if the table may have changed.
 pub async fn unchanged_table(core: &Core, id: MigrationId) -> Result<Option<UnchangedTable>, FollowError> {
     let Some((migration, policy)) = core.ledger.read(|state| at_rest(core, state, id)) else { return Ok(None) };
-    let mut first_plan = None;
+    let Some(mut published) = Published::of(&migration) else { return Ok(None) };
     let mut may_have_remarks = true;
     if let Some(intent) = migration.first_intent().filter(|_| migration.round_count() == 0) {
-        // The index is derived from a strict reading of this plan, so that costly check is not repeated here.
-        let plan: Plan = core.document("the plan", intent.plan).await?;
+        let plan = core.executable_plan(intent.plan).await?;
         let evidence = core.commit_record(intent.evidence).await?.evidence;
         may_have_remarks = !omissions::of_table(&plan, Some(&evidence), None).is_empty()
             || evidence.anomalies.is_some_and(|scoring| !scoring.findings.is_empty());
-        first_plan = Some(plan);
+        published.first_plan = Some(Arc::new(plan));
     }
-    let is_unchanged = is_unchanged(core, &migration, &policy, first_plan).await?;
+    let is_unchanged = is_unchanged(core, &migration, &policy, &published).await?;
     Ok(is_unchanged.then_some(UnchangedTable { migration: id, may_have_remarks }))
 }
 
 /// Whether the source has exactly the files that were copied, and the target exactly those of the index, with their lengths.
-/// `first_plan` is absent once the table has had a round.
+/// [`Published::first_plan`] is absent once the table has had a round.
 async fn is_unchanged(
     core: &Core,
     migration: &Migration,
     policy: &Arc<Policy>,
-    first_plan: Option<Plan>,
+    published: &Published,
 ) -> Result<bool, FollowError> {
-    let Some(published) = Published::of(migration) else { return Ok(false) };
     let index = published.index(core).await?;
     let rules = &index.rules;
     let has_due_work = !index.held.is_empty() || !compaction::bins(&index, policy, Occasion::Following).is_empty();
@@ -69,7 +67,7 @@ async fn is_unchanged(
                 && listing.writers.is_empty()
                 && index.changed(&listing).is_empty()
         }
-        None => is_as_first_planned(core, migration, policy, rules, first_plan).await?,
+        None => is_as_first_planned(core, migration, policy, rules, published.first_plan.as_deref()).await?,
     };
     if !has_same_source {
         return Ok(false);
@@ -105,14 +103,13 @@ async fn is_as_first_planned(
     migration: &Migration,
     policy: &Arc<Policy>,
     rules: &Plan,
-    first_plan: Option<Plan>,
+    first_plan: Option<&Plan>,
 ) -> Result<bool, FollowError> {
-    let (Some(first), Some(root)) = (migration.first_plan(), first_plan) else { return Ok(false) };
+    let (Some(first), Some(plan)) = (migration.first_plan(), first_plan) else { return Ok(false) };
     // The first sync of a table from before format 11 applies the checks that its release lacked.
     if first.bytes > MOST_INSPECTED_BYTES || !rules.source.reading.is_strict {
         return Ok(false);
     }
-    let plan = core.whole_plan(root).await?;
     let has_old_rules = drift::of_migration(core, migration.id).await.is_some_and(|one| one.effect.summary().is_some());
     if has_old_rules || plan.source.files.len() > FEW_FILES {
         return Ok(false);
@@ -124,5 +121,5 @@ async fn is_as_first_planned(
         && (&now.location, &now.described_by, &now.columns) == (&was.location, &was.described_by, &was.columns)
         && (&now.inputs.reading, &now.readings) == (&was.reading, &plan.readings)
         && now.omissions.entries().iter().all(|omission| plan.omissions.entries().contains(omission))
-        && source_changes::changes(&plan, &now.files).is_none())
+        && source_changes::changes(plan, &now.files).is_none())
 }
