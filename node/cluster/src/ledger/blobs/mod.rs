@@ -354,7 +354,7 @@ impl Blobs {
     /// # Errors
     /// When reading failed.
     pub async fn has(&self, hash: Hash256) -> Result<bool, LedgerError> {
-        self.store.has_blob(hash).await
+        Ok(self.store.missing_blobs(vec![hash]).await?.is_empty())
     }
 
     /// The hashes of the blobs that are here.

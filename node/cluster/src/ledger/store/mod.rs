@@ -240,11 +240,6 @@ impl Store {
         self.read(move |transaction| tables::blob_hashes(transaction, after, limit)).await
     }
 
-    /// Whether there is a blob with this hash.
-    pub(crate) async fn has_blob(&self, hash: Hash256) -> Result<bool, LedgerError> {
-        self.read(move |transaction| tables::has_blob(transaction, hash)).await
-    }
-
     /// Those of `hashes` that no blob has.
     pub(crate) async fn missing_blobs(&self, hashes: Vec<Hash256>) -> Result<Vec<Hash256>, LedgerError> {
         self.read(move |transaction| tables::missing_blobs(transaction, hashes)).await

@@ -127,10 +127,6 @@ pub(super) fn blob_hashes(
     blobs.range((start, Bound::Unbounded))?.take(limit).map(|entry| Ok(Hash256(entry?.0.value()))).collect()
 }
 
-pub(super) fn has_blob(transaction: &ReadTransaction, hash: Hash256) -> Result<bool, redb::Error> {
-    Ok(transaction.open_table(BLOBS)?.get(hash.0)?.is_some())
-}
-
 pub(super) fn missing_blobs(transaction: &ReadTransaction, hashes: Vec<Hash256>) -> Result<Vec<Hash256>, redb::Error> {
     let blobs = transaction.open_table(BLOBS)?;
     let mut missing = Vec::new();
