@@ -21,7 +21,7 @@ use serde_json::ser::Formatter;
 /// When the document cannot be expressed as JSON.
 pub fn canonical_json<T: Serialize>(document: &T) -> Result<String, serde_json::Error> {
     let text = Text::default();
-    let sorted = Sorted { text: text.clone(), objects: Vec::new() };
+    let sorted = Sorted { text: text.clone(), ..Sorted::default() };
     document.serialize(&mut Serializer::with_formatter(text.clone(), sorted))?;
     let bytes = text.0.take();
     Ok(String::from_utf8(bytes).expect("the serializer writes texts, and objects are taken apart between them"))
@@ -43,15 +43,18 @@ impl Write for Text {
 }
 
 /// Sorts each object at its end.
+#[derive(Default)]
 struct Sorted {
     text: Text,
     /// Where the members of each open object begin, the innermost object last.
-    objects: Vec<Vec<usize>>,
+    starts: Vec<usize>,
+    /// The position in `starts` of each open object's first member.
+    objects: Vec<usize>,
 }
 
 impl Formatter for Sorted {
     fn begin_object<W: Write + ?Sized>(&mut self, writer: &mut W) -> io::Result<()> {
-        self.objects.push(Vec::new());
+        self.objects.push(self.starts.len());
         writer.write_all(b"{")
     }
 
@@ -59,14 +62,14 @@ impl Formatter for Sorted {
         if !first {
             writer.write_all(b",")?;
         }
-        let at = self.text.0.borrow().len();
-        self.objects.last_mut().expect("a member stands in an object").push(at);
+        self.starts.push(self.text.0.borrow().len());
         Ok(())
     }
 
     fn end_object<W: Write + ?Sized>(&mut self, writer: &mut W) -> io::Result<()> {
-        let starts = self.objects.pop().expect("what ends has begun");
-        sort(&mut self.text.0.borrow_mut(), &starts);
+        let first = self.objects.pop().expect("what ends has begun");
+        sort(&mut self.text.0.borrow_mut(), &self.starts[first..]);
+        self.starts.truncate(first);
         writer.write_all(b"}")
     }
 }
