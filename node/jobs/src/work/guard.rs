@@ -16,7 +16,7 @@ use skein_model::round::{PartitionScope, TargetVersion};
 use skein_node_runtime::core::Workload;
 use skein_node_runtime::published::listing::list_all;
 
-use super::{Halt, WorkError, Worker, defect};
+use super::{Halt, WorkError, Worker};
 
 /// The verdict on a finished change.
 enum GuardVerdict {
@@ -102,8 +102,7 @@ impl Worker {
     async fn check_held(&self, plan: Arc<Plan>) -> Result<Option<Problem>, WorkError> {
         let core = &self.core;
         let migration = self.migration()?;
-        let policy = core.ledger.read(|state| core.policy_of(&migration, state));
-        let policy = policy.ok_or_else(|| defect("its policy is not there"))?;
+        let policy = self.require_policy(&migration)?;
         let published = Self::published(&migration)?;
         let mut index = published.index(core).await?;
         let sources = published.sources(&index).under(&policy);

@@ -36,8 +36,7 @@ impl Worker {
     /// Stores the plan that infers a table's types. It only reads, as an inspection does, so it needs no approval.
     async fn plan_inference(&self, migration: &Migration, table: Box<Inspection>) -> Result<Entry, WorkError> {
         let core = &self.core;
-        let impossible = || defect("its types cannot be inferred in batches");
-        let policy = core.ledger.read(|state| core.policy_of(migration, state)).ok_or_else(impossible)?;
+        let policy = self.require_policy(migration)?;
         let sizes = core.config.granularity;
         let Migration { id, generation, .. } = *migration;
         let target = migration.target.clone();
@@ -46,7 +45,8 @@ impl Worker {
             plan.paginate(&sizes);
             Some(plan)
         };
-        let plan = Box::new(core.compute(plan).await?.ok_or_else(impossible)?);
+        let plan =
+            Box::new(core.compute(plan).await?.ok_or_else(|| defect("its types cannot be inferred in batches"))?);
         let (document, plan) = core.store_plan(plan).await?;
         let rules = RulesApproval { key: document, are_new: false, question: None, removal: None };
         Ok(outcome::prepared(self.context.fence, (&Planned::Ready(plan), document), Some(rules), Vec::new()))

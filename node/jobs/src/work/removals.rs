@@ -23,6 +23,12 @@ impl Worker {
         self.core.ledger.read(|state| self.core.parsed_policy(state.record_of(migration)?))
     }
 
+    /// The version of the policy that the migration runs under.
+    pub(super) fn require_policy(&self, migration: &Migration) -> Result<Arc<Policy>, WorkError> {
+        let policy = self.core.ledger.read(|state| self.core.policy_of(migration, state));
+        Ok(policy.ok_or_else(|| defect("its policy cannot be read"))?)
+    }
+
     /// Makes a run wait, if it removes rows that need an approval. Only the finished batches tell that. The
     /// `outcome` gets the removal, and its table's new count of unapproved losses.
     pub(super) fn ask_about_removal(&self, plan: &Plan, outcome: &mut RoundOutcome) -> Result<(), WorkError> {
@@ -59,8 +65,7 @@ impl Worker {
         if outcome.removal.is_none() || plan.follow.is_none() || !migration.is_answered() {
             return Ok(outcome);
         }
-        let policy = self.core.ledger.read(|state| self.core.policy_of(&migration, state));
-        let policy = policy.ok_or_else(|| defect("its policy cannot be read"))?;
+        let policy = self.require_policy(&migration)?;
         let sources = SourceTables::of_index(&outcome.index, &[]).under(&policy);
         let listing = list_all(&self.core, &policy.metadata.owner, &sources, PartitionScope::All, None).await?;
         let plan = plan.clone();

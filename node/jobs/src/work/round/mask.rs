@@ -25,8 +25,7 @@ use crate::work::{Worker, defect};
 impl Worker {
     pub(super) async fn apply_masks(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
         let core = &self.core;
-        let policy = core.ledger.read(|state| core.policy_of(migration, state));
-        let policy = policy.ok_or_else(|| defect("its policy does not read back"))?;
+        let policy = self.require_policy(migration)?;
         let table = drift::try_compare(core, migration.clone(), policy.clone()).await?;
         if !table.unmasked.is_empty() {
             return self.plan_round(migration, published).await;
