@@ -105,16 +105,12 @@ impl Worker {
         let second_node = self.second_node(Confirmation::Required);
         match Box::pin(second_node.unshared_files(&self.context.target_connection, vec![location.to_owned()])).await? {
             Some(problem) => Ok(Some(problem)),
-            None => self.compare_target(uuid, location, Confirmation::Required).await,
+            None => self.unshared_target(uuid, location, Confirmation::Required).await,
         }
     }
 
     /// The problem of a target that other nodes do not find in this state or a later one.
-    pub(super) async fn unshared_target(&self, uuid: TableUuid, location: &str) -> Result<Option<Problem>, WorkError> {
-        self.compare_target(uuid, location, Confirmation::IfAvailable).await
-    }
-
-    async fn compare_target(
+    pub(super) async fn unshared_target(
         &self,
         uuid: TableUuid,
         location: &str,

@@ -10,6 +10,7 @@ use skein_decisions::machine::publishing::{PublishVerdict, publish_verdict};
 use skein_decisions::ownership::loads::LoadedRows;
 use skein_ledger::Entry;
 use skein_ledger::entry::Work;
+use skein_ledger::fitness::Confirmation;
 use skein_ledger::migration::{Intent, RunKind, Tombstone};
 use skein_model::data_plane::{
     CommitRequest, Failure, FileDelta, LoadedTable, RegisterRequest, SnapshotExpiry, StagedRound,
@@ -52,23 +53,26 @@ impl Worker {
             return Err(defect("a comparison publishes nothing").into());
         }
         let intended = IntendedCommit { intent, record: OnceCell::new() };
-        self.commit_target(&intended).await?;
+        let found_at = self.commit_target(&intended).await?;
         if self.context.kind != RunKind::First {
             return self.recorded(intent.evidence, intended.record(self).await?).await;
         }
         let metadata_location = intent.table.metadata_location.clone();
-        Ok(match self.unshared_target(intent.table.uuid, &metadata_location).await? {
+        // A catalog that places a table writes its own metadata file, so no other node would find the intended one.
+        let seen = found_at.as_ref().unwrap_or(&metadata_location);
+        let unshared = self.unshared_target(intent.table.uuid, seen, Confirmation::IfAvailable).await?;
+        Ok(match unshared {
             Some(problem) => self.paused(problem),
             None => Entry::Committed { fence: self.context.fence, metadata_location },
         })
     }
 
     /// Brings `target` about, after the intended commit to the table of rejects.
-    pub(super) async fn commit_outputs(
+    pub(super) async fn commit_outputs<T: Send>(
         &self,
         intended: &IntendedCommit<'_>,
-        target: impl Goal<End = ()> + Send,
-    ) -> Result<(), WorkError> {
+        target: impl Goal<End = T> + Send,
+    ) -> Result<T, WorkError> {
         self.commit(AfterRejects { intended, has_committed_rejects: false, target }).await
     }
 
@@ -157,13 +161,13 @@ struct AfterRejects<'a, G> {
     target: G,
 }
 
-impl<G: Goal<End = ()> + Send> Goal for AfterRejects<'_, G> {
-    type End = ();
+impl<T: Send, G: Goal<End = T> + Send> Goal for AfterRejects<'_, G> {
+    type End = T;
     const READINGS: u32 = G::READINGS;
 
-    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<()>, WorkError> {
+    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<T>, WorkError> {
         let verdict = self.target.judge(worker, sent).await?;
-        if matches!(verdict, Verdict::End(())) || std::mem::replace(&mut self.has_committed_rejects, true) {
+        if matches!(verdict, Verdict::End(_)) || std::mem::replace(&mut self.has_committed_rejects, true) {
             return Ok(verdict);
         }
         let record = self.intended.record(worker).await?;
@@ -183,27 +187,28 @@ impl<G: Goal<End = ()> + Send> Goal for AfterRejects<'_, G> {
 pub(super) struct NewTable<'a>(pub(super) &'a Intent);
 
 impl Goal for NewTable<'_> {
-    type End = ();
+    type End = Option<String>;
 
-    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<()>, WorkError> {
+    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Self::End>, WorkError> {
         match &sent.unanswered {
             Some(failure) if defects::is(Defect::UnknownAsFailure) => {
                 return Err(Failure::permanent(failure.problem.clone()).into());
             }
-            Some(_) if defects::is(Defect::UnknownAsSuccess) => return Ok(Verdict::End(())),
+            Some(_) if defects::is(Defect::UnknownAsSuccess) => return Ok(Verdict::End(None)),
             _ => {}
         }
         let (table, context) = (&self.0.table, &worker.context);
         let found = worker.load_target().await?;
         let earlier = worker.earlier_tombstone(found.as_ref());
+        let found_at = found.as_ref().map(|found| found.metadata_location.clone());
         Ok(match publish_verdict(table, earlier.as_ref(), &context.target, found.as_ref()) {
-            PublishVerdict::Committed => Verdict::End(()),
+            PublishVerdict::Committed => Verdict::End(found_at),
             PublishVerdict::Taken(problem) => {
                 let is_own = found.is_some_and(|found| found.uuid == table.uuid && !found.is_misreported);
                 if !is_own || !Box::pin(worker.confirm_new_table()).await? {
                     return Err(Halt::Paused(problem).into());
                 }
-                Verdict::End(())
+                Verdict::End(found_at)
             }
             PublishVerdict::Register { replacing } => Verdict::Send(Effect::Register(RegisterRequest {
                 connection: context.target_connection.clone(),

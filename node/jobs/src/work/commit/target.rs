@@ -135,22 +135,22 @@ impl Worker {
         Ok(staged)
     }
 
-    /// Returns once the table is seen to have the intended commit.
-    pub(super) async fn commit_target(&self, intended: &IntendedCommit<'_>) -> Result<(), WorkError> {
+    /// Returns once the table is seen to have the intended commit. For a new table, it returns the metadata file that was seen.
+    pub(super) async fn commit_target(&self, intended: &IntendedCommit<'_>) -> Result<Option<String>, WorkError> {
         // Only a guest needs its plan here. Any other commit can be recorded although the plan has been lost since.
         if self.context.guest.is_some() {
-            return self.commit_as_guest(intended).await;
+            return self.commit_as_guest(intended).await.map(|()| None);
         }
         if self.context.kind == RunKind::First {
             #[cfg(debug_assertions)]
             if defects::is(Defect::PublishByRebase) && self.load_plan().await?.rejects.is_none() {
-                return self.publish_by_rebase(intended.intent).await;
+                return self.publish_by_rebase(intended.intent).await.map(|()| None);
             }
             return self.commit_outputs(intended, NewTable(intended.intent)).await;
         }
         let staged = intended.record(self).await?.staged.clone();
         let staged = staged.ok_or_else(|| defect("its round has no snapshot to commit"))?;
-        self.commit_outputs(intended, OwnSnapshot { staged, is_repeated: false }).await
+        self.commit_outputs(intended, OwnSnapshot { staged, is_repeated: false }).await.map(|()| None)
     }
 
     async fn commit_as_guest(&self, intended: &IntendedCommit<'_>) -> Result<(), WorkError> {
