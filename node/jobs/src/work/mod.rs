@@ -37,7 +37,7 @@ use skein_decisions::schedule::is_small;
 use skein_ledger::entry::{Fence, Work};
 use skein_ledger::fold::JobTraffic;
 use skein_ledger::outage::BlockedJob;
-use skein_ledger::{Entry, Migration, Phase};
+use skein_ledger::{Entry, Migration, Phase, State};
 use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::data_plane::traffic::TrafficMeter;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure, LoadedTable, StagedFile};
@@ -167,17 +167,19 @@ impl Worker {
         self.core.ledger.read(|state| {
             let migration = state.migration(self.context.id)?;
             let source = &state.version_of(migration)?.source_connection;
-            let is_beside_slots =
-                self.core.config.small_tables > 0 && self.runner.is_none() && is_small(state, migration);
             match job {
                 Job::Prepare => Some(source.clone()),
-                _ if !is_beside_slots => None,
+                _ if !self.is_beside_slots(state, migration) => None,
                 Job::Batch(_) | Job::Validate => Some(source.clone()),
                 Job::Publish | Job::Withdraw | Job::ReleaseTombstone | Job::Collect => {
                     Some(migration.target_connection.clone())
                 }
             }
         })
+    }
+
+    fn is_beside_slots(&self, state: &State, migration: &Migration) -> bool {
+        self.core.config.small_tables > 0 && self.runner.is_none() && is_small(state, migration)
     }
 
     /// Refuses work that the connections' rules no longer allow the policy's team.

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use skein_decisions::machine::outcome;
+use skein_decisions::round::add_target_batches;
 use skein_decisions::schedule::waits_for;
 use skein_ledger::entry::{RulesApproval, Work};
 use skein_ledger::migration::{EarlierRun, RunKind};
@@ -103,12 +104,12 @@ impl Worker {
     }
 
     /// Whether `plan` is that of the `earlier` run again, so that the ledger keeps the finished batches of all its stages.
-    async fn continues(&self, earlier: &EarlierRun, plan: &Plan) -> Result<bool, WorkError> {
+    async fn continues(&self, earlier: &EarlierRun, plan: &Plan, least_bytes: u64) -> Result<bool, WorkError> {
         if earlier.stages.is_empty() {
             return Ok(false);
         }
         let mut plan = Box::new(plan.clone());
-        skein_decisions::round::add_target_batches(&mut plan);
+        add_target_batches(&mut plan, least_bytes);
         Ok(self.core.store_plan(plan).await?.0 == earlier.plan)
     }
 
@@ -126,8 +127,11 @@ impl Worker {
                 (hash, Planned::Refused(refusal))
             }
             Planned::Ready(mut plan) => {
+                // A batch costs two ledger entries, which take longer than reading a small table.
+                let is_small = core.ledger.read(|state| self.is_beside_slots(state, migration));
+                let least_bytes = if is_small { core.config.granularity.validated_bytes } else { 0 };
                 if let Some(run) = migration.earlier.clone().filter(|run| run.results.iter().any(Option::is_some))
-                    && !self.continues(&run, &plan).await?
+                    && !self.continues(&run, &plan, least_bytes).await?
                 {
                     let earlier = core.executable_plan(run.plan).await?;
                     let may_pack = core.config.packs_files;
@@ -135,7 +139,7 @@ impl Worker {
                     let keep = move || (carry::keep_batches(&mut plan, &earlier, &run.results, may_pack, &sizes), plan);
                     (kept, plan) = core.compute(keep).await?;
                 }
-                skein_decisions::round::add_target_batches(&mut plan);
+                add_target_batches(&mut plan, least_bytes);
                 let (hash, plan) = core.store_plan(plan).await?;
                 (hash, Planned::Ready(plan))
             }

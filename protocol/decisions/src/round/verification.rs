@@ -183,7 +183,9 @@ fn chunks<'a>(files: impl Iterator<Item = &'a TargetFile>) -> Vec<Vec<TargetFile
 }
 
 /// Appends the batches over the target to a verification's plan. They come last, so that kept batches keep their numbers.
-pub fn add_target_batches(plan: &mut Plan) {
+///
+/// A target of less than `least_bytes` gets none beside the source's batches. The validation adds them, and runs them itself.
+pub fn add_target_batches(plan: &mut Plan, least_bytes: u64) {
     let PlanKind::Verification { planned, .. } = plan.kind() else { return };
     let batch = |(chunk, files): (u32, &Vec<TargetFile>)| Batch {
         inputs: Vec::new(),
@@ -200,7 +202,9 @@ pub fn add_target_batches(plan: &mut Plan) {
             .sum(),
     };
     let batches: Vec<Batch> = (0..).zip(&planned.files).map(batch).collect();
+    let bytes: u64 = batches.iter().map(|batch| batch.bytes).sum();
     match plan.stages.last_mut() {
+        Some(stage) if bytes < least_bytes && !stage.batches.is_empty() => {}
         Some(stage) => stage.batches.extend(batches),
         None => plan.stages.push(Stage { kind: StageKind::Write, batches }),
     }

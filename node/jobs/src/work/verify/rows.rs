@@ -6,15 +6,15 @@ use std::sync::Arc;
 use skein_decisions::checking::Prepared;
 use skein_decisions::index::{SourceTables, TableIndex};
 use skein_decisions::judge;
-use skein_decisions::round::RoundPlanner;
+use skein_decisions::round::{RoundPlanner, add_target_batches};
 use skein_decisions::verify::{Findings, has_forgotten_rounds};
 use skein_ledger::tasks::{Comparison, Depth, Task};
 use skein_ledger::{Entry, Migration};
-use skein_model::data_plane::{Class, Failure, FileReadings, Survey, TableView};
+use skein_model::data_plane::{BatchResult, Class, Failure, FileReadings, Survey, TableView};
 use skein_model::ids::StageNo;
 use skein_model::inspection::Inspection;
 use skein_model::plan::change::ChangeMode;
-use skein_model::plan::{PlanKind, Planned, StageKind};
+use skein_model::plan::{BatchKind, Plan, PlanKind, Planned, StageKind};
 use skein_model::problem::Code;
 use skein_model::round::{Output, PartitionScope, SourceListing};
 use skein_model::source::InspectionPurpose;
@@ -134,16 +134,30 @@ impl Worker {
         self.inspect(planner, sources, listing.observation.clone(), Reach::Scope(sources.scope(scope)), purpose).await
     }
 
+    /// The results of the last stage. A plan that lacks the batches over the target gets them, and they run here.
+    async fn results_of_both_sides(&self, plan: &mut Arc<Plan>) -> Result<Vec<BatchResult>, WorkError> {
+        let mut results = self.load_last_results(plan).await?;
+        let recorded = plan.last_batch_kinds().count();
+        if !plan.last_batch_kinds().any(BatchKind::is_table_side) {
+            add_target_batches(Arc::make_mut(plan), 0);
+        }
+        let all = plan.last_batch_kinds().count();
+        for number in recorded..all {
+            results.push(self.run_unrecorded(plan, number).await?);
+        }
+        Ok(results)
+    }
+
     /// Compares the sums of the batches, and runs the checks and the witness.
     pub(in crate::work) async fn judge_verification(&self) -> Result<Entry, WorkError> {
         let migration = &self.migration()?;
         let published = Self::published(migration)?;
         let core = &self.core;
-        let plan = self.load_plan().await?;
+        let mut plan = self.load_plan().await?;
+        let mut results = self.results_of_both_sides(&mut plan).await?;
         let PlanKind::Verification { round, planned } = plan.kind() else {
             return Err(defect("its plan is not of a verification").into());
         };
-        let mut results = self.load_last_results(&plan).await?;
         let mut index = published.index(core).await?;
         index.change(&round.regrouped);
         let survey = if planned.foreign.is_empty() {

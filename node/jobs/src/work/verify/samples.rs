@@ -32,9 +32,9 @@ impl Worker {
             let has_rows = |result: &BatchResult| {
                 result.verified.iter().flat_map(|batch| &batch.sums).any(|sum| is_in(sum, &partition))
             };
-            let own = (0_u32..).zip(results).filter(|(_, result)| has_rows(result)).map(|(number, _)| number);
-            let all: BTreeSet<u32> = own.chain(batches.iter().copied()).collect();
-            if all.iter().map(|number| last[*number as usize].bytes).sum::<u64>() <= EXPLAINED_BYTES {
+            let own = results.iter().enumerate().filter(|(_, result)| has_rows(result)).map(|(number, _)| number);
+            let all: BTreeSet<usize> = own.chain(batches.iter().copied()).collect();
+            if all.iter().map(|number| last[*number].bytes).sum::<u64>() <= EXPLAINED_BYTES {
                 batches = all;
                 probe.partitions.insert(partition);
             }
@@ -66,7 +66,7 @@ impl Worker {
     async fn probe(
         &self,
         plan: &Plan,
-        batches: &BTreeSet<u32>,
+        batches: &BTreeSet<usize>,
         probe: &Probe,
     ) -> Result<BTreeMap<String, [RowDetails; 2]>, WorkError> {
         let mut sides: BTreeMap<String, [RowDetails; 2]> = BTreeMap::new();
@@ -75,17 +75,23 @@ impl Worker {
             plan.follow.iter_mut().flat_map(|follow| &mut follow.round).flat_map(|round| &mut round.verification);
         planned.for_each(|planned| planned.probe = Some(probe.clone()));
         plan.comparison.iter_mut().for_each(|planned| planned.probe = Some(probe.clone()));
-        let (stage, plan) = (StageNo(u32::try_from(plan.stages.len() - 1).unwrap_or(0)), Arc::new(plan));
+        let plan = Arc::new(plan);
 
-        for batch in batches.iter().map(|number| BatchId { stage, batch: BatchNo(*number) }) {
-            let side = usize::from(plan.batch_kind(batch).is_some_and(BatchKind::is_table_side));
-            let prior = self.load_prior(&plan, batch).await?;
-            let request = self.batch_request(plan.clone(), batch, prior);
-            for (partition, details) in self.core.run_batch(request).await?.verified.unwrap_or_default().details {
+        for &number in batches {
+            let side = usize::from(plan.last_batch_kinds().nth(number).is_some_and(BatchKind::is_table_side));
+            for (partition, details) in self.run_unrecorded(&plan, number).await?.verified.unwrap_or_default().details {
                 sides.entry(partition).or_default()[side].merge(details);
             }
         }
         Ok(sides)
+    }
+
+    /// Runs a batch of the last stage within this job.
+    pub(super) async fn run_unrecorded(&self, plan: &Arc<Plan>, number: usize) -> Result<BatchResult, WorkError> {
+        let stage = StageNo(u32::try_from(plan.stages.len() - 1).unwrap_or(0));
+        let batch = BatchId { stage, batch: BatchNo(u32::try_from(number).unwrap_or(u32::MAX)) };
+        let prior = self.load_prior(plan, batch).await?;
+        Ok(self.core.run_batch(self.batch_request(plan.clone(), batch, prior)).await?)
     }
 }
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 use axum::http::Method;
 use serde_json::{Value, json};
 use skein_ledger::Phase;
+use skein_ledger::tasks::Comparison;
 use skein_model::connection::{Connection, HiveFiles};
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
@@ -47,6 +48,31 @@ async fn status(site: &Site) -> Value {
 async fn metric(site: &Site, name: &str) -> u64 {
     let (_, text) = site.call(Method::GET, "/metrics", "").await;
     text.lines().find(|line| line.starts_with(name)).unwrap().rsplit(' ').next().unwrap().parse().unwrap()
+}
+
+#[test]
+fn a_small_table_is_verified_with_one_batch_less_and_the_same_findings() {
+    for commit in [ForeignCommit::Expire, ForeignCommit::Update] {
+        let is_changed = matches!(commit, ForeignCommit::Update);
+        let [(in_slots, expected), (beside_slots, found)] = [0, 4].map(|small_tables| {
+            simulate(async {
+                let mut ground = ground(2);
+                ground.config.small_tables = small_tables;
+                let site = ground.start(DAWN).await.unwrap();
+                site.apply(&policy("")).await;
+                site.until_committed().await;
+                site.world.commit(&table("a"), commit);
+                site.post("/v1/verify", json!({ "migrations": [site.id("a")] }).to_string()).await;
+                site.until("it is verified", |state| state.migrations().values().all(|one| one.verified().is_some()))
+                    .await;
+                let verdict = site.look("a", |one| one.verified().map(|last| (last.result, last.summary.clone())));
+                (metric(&site, "skein_batches_ended_total").await, verdict.unwrap())
+            })
+        });
+        assert_eq!(beside_slots, in_slots - 1);
+        assert_eq!(found, expected);
+        assert_eq!(found.0, if is_changed { Comparison::Differs } else { Comparison::Equal });
+    }
 }
 
 #[test]
