@@ -188,18 +188,13 @@ fn chunks<'a>(files: impl Iterator<Item = &'a TargetFile>) -> Vec<Vec<TargetFile
 pub fn add_target_batches(plan: &mut Plan, least_bytes: u64) {
     let PlanKind::Verification { planned, .. } = plan.kind() else { return };
     let batch = |(chunk, files): (u32, &Vec<TargetFile>)| Batch {
-        inputs: Vec::new(),
-        input_counts: Vec::new(),
         range: Some(chunk),
-        rows: None,
-        pack: None,
-        reads: None,
-        sends: None,
         bytes: files
             .iter()
             .chain(planned.outdated_files.get(chunk as usize).into_iter().flatten())
             .map(|file| file.bytes)
             .sum(),
+        ..Batch::default()
     };
     let batches: Vec<Batch> = (0..).zip(&planned.files).map(batch).collect();
     let bytes: u64 = batches.iter().map(|batch| batch.bytes).sum();

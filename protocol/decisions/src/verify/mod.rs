@@ -332,7 +332,7 @@ pub fn foreign_changes(index: &TableIndex, survey: &Survey) -> BTreeMap<String, 
     for (side, file) in removed.chain(survey.unknown.iter().map(|file| (1, file))) {
         rows.entry(&file.partition).or_default()[side] += file.rows;
     }
-    let counted = |count: u64| format!("{} {}", shown::number(count), if count == 1 { "row" } else { "rows" });
+    let counted = |count| shown::counted(count, "row");
     let said = |[removed, added]: [u64; 2]| match added.abs_diff(removed) {
         0 => format!("another writer has rewritten {}", counted(added)),
         more if added > removed => format!("another writer has added {}", counted(more)),
