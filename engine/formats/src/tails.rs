@@ -98,8 +98,7 @@ pub fn read_each<S: Default, T: Send>(
             done.push((index, guarded(|| read(index, places.open(path)?, &mut shapes))));
         }
     };
-    let mut all: Vec<_> =
-        if threads == 1 { work(0) } else { on_threads(threads, &work).into_iter().flatten().collect() };
+    let mut all: Vec<_> = on_threads(threads, &work).into_iter().flatten().collect();
     all.sort_by_key(|(index, _)| *index);
     all.into_iter().map(|(_, tail)| tail).collect()
 }

@@ -35,6 +35,9 @@ pub fn map_on_threads<T: Sync, R: Send>(threads: usize, items: &[T], work: impl 
 
 /// Runs `work` on `count` threads, each with its number, and returns the results in that order. A panic is passed on.
 pub fn on_threads<R: Send>(count: usize, work: &(dyn Fn(usize) -> R + Sync)) -> Vec<R> {
+    if count == 1 {
+        return vec![work(0)];
+    }
     let gauge = &ActivityGauge::current();
     std::thread::scope(|scope| {
         let threads: Vec<_> = (0..count).map(|number| scope.spawn(move || work_for(gauge, || work(number)))).collect();

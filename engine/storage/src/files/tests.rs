@@ -143,18 +143,22 @@ fn a_set_that_meets_another_file_leaves_it_alone_and_no_temporary_files() {
 
 #[test]
 fn files_that_wait_are_each_forced_to_the_disk_and_their_folder_once() {
-    let folder = tempfile::tempdir().unwrap();
-    let all = files();
-    all.make_folder(folder.path()).unwrap();
-    let (before, mut unsynced) = (all.fsyncs(), Unsynced::new(&all));
-    for number in 0..50 {
-        let mut writer = all.create_new(text(&folder.path().join(number.to_string()))).unwrap();
-        writer.write_all(b"rows").unwrap();
-        writer.finish_into(&mut unsynced).unwrap();
+    // Only the larger files are synced on another thread.
+    for content in [b"rows".to_vec(), b"rows".repeat(1024)] {
+        let folder = tempfile::tempdir().unwrap();
+        let all = files();
+        all.make_folder(folder.path()).unwrap();
+        let (before, mut unsynced) = (all.fsyncs(), Unsynced::new(&all));
+        for number in 0..50 {
+            let mut writer = all.create_new(text(&folder.path().join(number.to_string()))).unwrap();
+            writer.write_all(&content).unwrap();
+            writer.finish_into(&mut unsynced).unwrap();
+        }
+        let (read, synced) = unsynced.sync_during(|| fs::read(folder.path().join("49")).unwrap());
+        synced.unwrap();
+        assert_eq!(read, content);
+        assert_eq!(all.fsyncs() - before, 51);
     }
-    let (read, synced) = unsynced.sync_during(|| fs::read(folder.path().join("49")).unwrap());
-    synced.unwrap();
-    assert_eq!((read.as_slice(), all.fsyncs() - before), (&b"rows"[..], 51));
 }
 
 #[test]

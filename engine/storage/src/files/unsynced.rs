@@ -10,6 +10,8 @@ use crate::scheduler::Transfer;
 
 /// Files that wait at most: each holds a descriptor.
 pub(super) const MAX_WAITING: usize = 32;
+/// Fewer bytes are read back in about the time that it takes to start a thread.
+const LEAST_OVERLAPPED_BYTES: u64 = 32 << 10;
 
 /// Files, and their folders, that nothing may rely on before [`Unsynced::sync`].
 #[derive(Debug)]
@@ -17,6 +19,8 @@ pub(super) const MAX_WAITING: usize = 32;
 pub struct Unsynced {
     files: Files,
     waiting: Vec<File>,
+    /// The length of all local files that were added.
+    bytes: u64,
     folders: BTreeSet<PathBuf>,
     uploads: VecDeque<Transfer<()>>,
 }
@@ -24,11 +28,12 @@ pub struct Unsynced {
 impl Unsynced {
     /// None yet.
     pub fn new(files: &Files) -> Self {
-        Self { files: files.clone(), waiting: Vec::new(), folders: BTreeSet::new(), uploads: VecDeque::new() }
+        Self { files: files.clone(), waiting: Vec::new(), bytes: 0, folders: BTreeSet::new(), uploads: VecDeque::new() }
     }
 
-    pub(super) fn add(&mut self, file: File, folder: PathBuf) -> io::Result<()> {
+    pub(super) fn add(&mut self, file: File, bytes: u64, folder: PathBuf) -> io::Result<()> {
         self.waiting.push(file);
+        self.bytes += bytes;
         self.folders.insert(folder);
         if self.waiting.len() < MAX_WAITING { Ok(()) } else { self.sync_files() }
     }
@@ -46,6 +51,7 @@ impl Unsynced {
     pub fn absorb(&mut self, mut other: Self) -> io::Result<()> {
         other.await_uploads()?;
         self.waiting.append(&mut other.waiting);
+        self.bytes += other.bytes;
         self.folders.append(&mut other.folders);
         if self.waiting.len() < MAX_WAITING { Ok(()) } else { self.sync_files() }
     }
@@ -68,10 +74,10 @@ impl Unsynced {
         self.folders.iter().try_for_each(|folder| self.files.sync_folder(folder))
     }
 
-    /// Runs `work` while another thread runs [`Unsynced::sync`]; returns both results when both have ended.
+    /// Runs `work` and [`Unsynced::sync`], and returns both results. They overlap unless the files are tiny.
     pub fn sync_during<T>(self, work: impl FnOnce() -> T) -> (T, io::Result<()>) {
-        if self.folders.is_empty() && self.uploads.is_empty() {
-            return (work(), Ok(()));
+        if self.bytes < LEAST_OVERLAPPED_BYTES && self.uploads.is_empty() {
+            return (work(), self.sync());
         }
         std::thread::scope(|scope| {
             let syncing = std::thread::Builder::new().name("sync".to_owned()).spawn_scoped(scope, || self.sync());

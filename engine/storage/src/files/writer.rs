@@ -75,7 +75,7 @@ impl StagedWriter {
             To::File { path, file } => {
                 file.as_mut().ok_or_else(finished_before)?.flush()?;
                 let (opened, _) = file.take().ok_or_else(finished_before)?.into_parts();
-                unsynced.add(opened, folder_of(path)?.to_owned())?;
+                unsynced.add(opened, self.bytes, folder_of(path)?.to_owned())?;
             }
             To::Object(upload) => unsynced.add_upload(upload.finish()?)?,
             To::Hdfs { location, writer } => {
