@@ -41,8 +41,9 @@ const DEFECT: i32 = 70;
 /// When the worker cannot start, or cannot report.
 pub fn serve(output: File, tell: fn(&str)) -> io::Result<()> {
     limits::begin()?;
-    // Blocking decoders run on threads of the runtime, exactly as they would in the node.
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+    // Blocking decoders run on threads of the runtime, exactly as they would in the node. This thread only waits for them, so it
+    // drives the timer too: a thread for that would be woken by every order.
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (send, mut orders) = mpsc::channel(WAITING_ORDERS);
     let reports = Arc::new(Reports(Mutex::new(output)));
     let keys = ask_node_for_keys(Arc::clone(&reports));
