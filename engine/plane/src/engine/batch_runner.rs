@@ -46,6 +46,9 @@ impl Engine {
     /// Only the node's own process asks the catalog, so that each new worker does not ask again. A placed table exists already.
     pub(super) async fn prepare_tables(&self, plan: &Arc<Plan>) -> Result<(), Failure> {
         let target = self.target(&plan.target.connection)?;
+        if !target.catalog.needs_preparation() {
+            return Ok(());
+        }
         let plan = Arc::clone(plan);
         in_catalog("preparing a table", move |_| {
             for table in plan.written_tables().filter(|table| !is_placed(&table.location)) {

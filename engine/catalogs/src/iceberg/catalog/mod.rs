@@ -190,6 +190,11 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
         Ok(())
     }
 
+    /// False if [`Catalog::prepare`] and [`Catalog::accept`] do nothing, so that no thread is needed for them. It never blocks.
+    fn needs_preparation(&self) -> bool {
+        true
+    }
+
     /// Whether the catalog chooses the locations of new tables.
     ///
     /// # Errors

@@ -177,6 +177,10 @@ impl Catalog for SqliteCatalog {
         found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))
     }
 
+    fn needs_preparation(&self) -> bool {
+        false
+    }
+
     fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
         let (answer, answered) = sync_channel(1);
         let (is_first, last_commit) = {
