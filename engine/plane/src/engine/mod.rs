@@ -185,7 +185,7 @@ impl Engine {
         connection: &ConnectionName,
         dataset: TableName,
         target: TargetState,
-        part: (PartitionScope, skein_model::source::ReadOptions),
+        part: (PartitionScope, ReadOptions),
     ) -> Result<Inspection, Failure> {
         let source = self.source(connection)?;
         in_source("inspecting a table", move |_| source.inspect(&dataset, target, (&part.0, &part.1))).await
@@ -197,7 +197,7 @@ impl Engine {
         connection: ConnectionName,
         dataset: TableName,
         target: TargetState,
-        part: (PartitionScope, skein_model::source::ReadOptions),
+        part: (PartitionScope, ReadOptions),
     ) -> Result<Inspection, Failure> {
         let Some(workers) = &self.workers else {
             return self.inspect_source(&connection, dataset, target, part).await;

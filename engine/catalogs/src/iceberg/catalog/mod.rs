@@ -101,8 +101,7 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
     ///
     /// # Errors
     /// When it cannot, or cannot be asked.
-    fn fit_for(&self, name: &TableName) -> Result<(), Failure> {
-        let _ = name;
+    fn fit_for(&self, _name: &TableName) -> Result<(), Failure> {
         Ok(())
     }
 
@@ -185,8 +184,7 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
     ///
     /// # Errors
     /// When the catalog refuses.
-    fn prepare(&self, name: &TableName) -> Result<(), Failure> {
-        let _ = name;
+    fn prepare(&self, _name: &TableName) -> Result<(), Failure> {
         Ok(())
     }
 

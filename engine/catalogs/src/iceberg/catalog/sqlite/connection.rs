@@ -74,7 +74,7 @@ impl Open {
         }
         Self::existing(slot, path)?.ok_or_else(|| {
             let next = "Look whether another program removes the catalog's file";
-            let why = format!("{} has no tables although they were just made", place_of(path));
+            let why = format!("{} has no tables although they were just made", path.display());
             Failure::transient(Problem::new(Code::CatalogUnavailable, "creating the catalog failed", why, next))
         })
     }
@@ -125,9 +125,5 @@ fn problem(path: &Path, error: &rusqlite::Error) -> Problem {
         }
         _ => (Code::CatalogUnavailable, "Check the catalog's file and what else uses it; Skein retries automatically"),
     };
-    Problem::new(code, "using the catalog failed", format!("{}: {error}", place_of(path)), next)
-}
-
-fn place_of(path: &Path) -> String {
-    path.display().to_string()
+    Problem::new(code, "using the catalog failed", format!("{}: {error}", path.display()), next)
 }

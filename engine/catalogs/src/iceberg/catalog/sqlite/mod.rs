@@ -5,7 +5,7 @@
 //!
 //! The tables are those of pyiceberg's and iceberg-rust's SQL catalogs. The SQL is our own: iceberg-rust's catalog takes
 //! a failed COMMIT for a success.
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
@@ -43,6 +43,7 @@ pub(super) struct SqliteCatalog {
     files: Files,
     path: PathBuf,
     name: String,
+    /// A call that fails closes it, so that the next one begins with a new connection.
     connection: Mutex<Option<Open>>,
     registrations: Mutex<Registrations>,
 }
@@ -55,7 +56,7 @@ impl SqliteCatalog {
     }
 
     /// Every catalog that has a table in the file `path`.
-    pub(super) fn all_in(files: &Files, path: &std::path::Path) -> Result<Vec<Self>, Failure> {
+    pub(super) fn all_in(files: &Files, path: &Path) -> Result<Vec<Self>, Failure> {
         let mut slot = None;
         let Some(open) = Open::existing(&mut slot, path)? else { return Ok(Vec::new()) };
         let names =
@@ -74,7 +75,7 @@ impl SqliteCatalog {
         let mut slot = self.slot();
         let Some(open) = Open::existing(&mut slot, &self.path)? else { return Ok(None) };
         let found = self.location_in(&open.connection, name);
-        found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))
+        found.map_err(|error| failed(&self.path, &error)).inspect_err(|_| *slot = None)
     }
 
     fn location_in(&self, connection: &rusqlite::Connection, name: &TableName) -> rusqlite::Result<Option<String>> {
@@ -95,13 +96,7 @@ impl SqliteCatalog {
             commit(transaction, &self.path)?;
             Ok(done)
         });
-        outcome.map_err(|failure| self.given_up(&mut slot, failure))
-    }
-
-    /// Closes a connection that failed: the next call begins with a new one.
-    fn given_up(&self, slot: &mut Option<Open>, failure: Failure) -> Failure {
-        *slot = None;
-        failure
+        outcome.inspect_err(|_| *slot = None)
     }
 
     fn slot(&self) -> MutexGuard<'_, Option<Open>> {
@@ -174,7 +169,7 @@ impl Catalog for SqliteCatalog {
         let found = open.connection.prepare_cached(&select_tables(open.has_type)).and_then(|mut statement| {
             statement.query_map(params![self.name], |row| Ok(of_row(row.get(0)?, row.get(1)?, row.get(2)?)))?.collect()
         });
-        found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))
+        found.map_err(|error| failed(&self.path, &error)).inspect_err(|_| *slot = None)
     }
 
     fn needs_preparation(&self) -> bool {
@@ -220,13 +215,10 @@ impl Catalog for SqliteCatalog {
     }
 }
 
-fn commit(transaction: Transaction<'_>, path: &std::path::Path) -> Result<(), Failure> {
+fn commit(transaction: Transaction<'_>, path: &Path) -> Result<(), Failure> {
     match transaction.execute_batch("COMMIT") {
-        Ok(()) => {
-            // The transaction is over; dropping it would try to roll back, which then does nothing.
-            drop(transaction);
-            Ok(())
-        }
+        // The transaction is over, so the rollback at its drop does nothing.
+        Ok(()) => Ok(()),
         // A reader stands in the way: SQLite keeps the transaction open, so it can be rolled back, and nothing was done.
         Err(error) if connection::is_busy(&error) && !transaction.is_autocommit() => match transaction.rollback() {
             Ok(()) => Err(failed(path, &error)),
