@@ -9,7 +9,7 @@ use skein_model::source::SourceColumn;
 use skein_planner::coupling::Coupling;
 
 use super::RoundPlanner;
-use super::poll::hold;
+use super::poll::RunningJobs;
 use crate::index::sets::Sets;
 use crate::index::sources::can_share_rows;
 use crate::index::{Known, differences};
@@ -100,9 +100,10 @@ impl RoundPlanner {
             "a listed partition's section is not loaded"
         );
         differing.retain(|partition, _| !held.contains(partition));
+        let jobs = RunningJobs::of(listing, &follow, self.now);
         let is_ready = |partition: &Partition, fingerprint: Fingerprint| {
             let is_settled = self.settled.as_ref().map(|settled| settled.get(partition) == Some(&fingerprint));
-            let is_written = hold(listing, (partition, fingerprint), &follow, self.now, is_settled.is_none()).is_some();
+            let is_written = jobs.hold(partition, fingerprint, is_settled.is_none()).is_some();
             if listing.is_atomic {
                 !self.is_late || is_settled == Some(true)
             } else {

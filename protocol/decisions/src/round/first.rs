@@ -11,11 +11,11 @@ use skein_model::inspection::Inspection;
 use skein_model::note::RoundNote;
 use skein_model::plan::Planned;
 use skein_model::problem::{Code, Problem};
-use skein_model::round::{Partition, PartitionFiles, PartitionScope, SourceListing, Writer, partition_name};
+use skein_model::round::{Partition, PartitionFiles, PartitionScope, SourceListing, partition_name};
 use skein_model::source::SourceColumn;
 use skein_policy::{Follow, Policy};
 
-use super::poll::hold;
+use super::poll::RunningJobs;
 use super::rules;
 use crate::index::sources;
 
@@ -67,9 +67,10 @@ fn written_by_jobs<'a>(
     follow: &'a Follow,
     now: u64,
 ) -> impl Iterator<Item = &'a Partition> {
+    let jobs = RunningJobs::of(listing, follow, now);
     let all = listed.iter().map(|(partition, files)| (partition, files.fingerprint()));
     all.chain(listing.emptied.iter().map(|partition| (partition, 0)))
-        .filter(move |partition| hold(listing, *partition, follow, now, true).is_some())
+        .filter(move |(partition, fingerprint)| jobs.hold(partition, *fingerprint, true).is_some())
         .map(|(partition, _)| partition)
 }
 
@@ -81,19 +82,8 @@ pub fn running_job(listing: &SourceListing, columns: &[SourceColumn], now: u64) 
     }
     let follow = Follow::default();
     let listed = listing.partitions();
-    let is_recent = |modified_at: u64| now < modified_at + follow.max_lag_millis();
-    // A job with dynamic partitions has one `_temporary` above them, which does not name those that its finished tasks have filled.
-    let is_above_partitions = |writer: &Writer| {
-        writer.partition.is_none() && writer.path.as_ref().is_some_and(|path| path.ends_with("/_temporary"))
-    };
-    let partition = match written_by_jobs(listing, &listed, &follow, now).next() {
-        Some(partition) => partition.clone(),
-        None if listing.writers.iter().any(|writer| is_above_partitions(writer) && is_recent(writer.modified_at)) => {
-            listing.files.iter().find(|file| is_recent(file.modified_nanos / 1_000_000))?.partition
-        }
-        None => return None,
-    };
-    let what = format!("partition {} is being written", partition_name(columns, &partition));
+    let partition = written_by_jobs(listing, &listed, &follow, now).next()?;
+    let what = format!("partition {} is being written", partition_name(columns, partition));
     let why = format!(
         "it or its table has the staging folder of a job, such as `_temporary`, that changed within the last {} minutes. Its files \
          may be only a part of that job's output. If the job has failed, check the partition and remove that folder",
@@ -165,6 +155,8 @@ pub fn plan(
 
 #[cfg(test)]
 mod tests {
+    use skein_model::round::Writer;
+
     use super::*;
     use crate::fixture;
 
@@ -191,7 +183,15 @@ mod tests {
             let writer = Writer { partition: None, path: Some(format!("/t/{folder}")), modified_at: NOW - folder_age };
             let mut listing = SourceListing { files: source.files, writers: vec![writer], ..SourceListing::default() };
             listing.files.update(|file| file.modified_nanos = (NOW - file_age) * 1_000_000);
-            running_job(&listing, &source.columns, NOW).is_some()
+            let is_refused = running_job(&listing, &source.columns, NOW).is_some();
+            let first = readiness(
+                &listing,
+                &Follow::default(),
+                NOW + Follow::default().settle.millis(),
+                NOW + Follow::default().settle.millis(),
+            );
+            assert_eq!(matches!(first, Readiness::Wait(..)), is_refused, "a followed table waits too");
+            is_refused
         };
         assert!(is_refused("_temporary", 0, 0));
         assert!(!is_refused("_temporary", DAY, 0));

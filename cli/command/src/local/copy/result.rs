@@ -323,7 +323,8 @@ fn tell_failures(stopped: &[&CopiedTable], anew: &str) {
     let rows = stopped.iter().map(|table| table.row());
     if rows.filter(|row| row.question.is_none()).any(|row| is_published(row) && row.problem.is_none() && !is_held(row))
     {
-        note!("to take the source as it is now, however many rows that removes, {anew}");
+        note!("Skein waits while a partition is empty, or a job has a staging folder such as _temporary in the table.");
+        note!("if no job is running, and you want the source as it is now, however many rows that removes, {anew}");
     }
     let named = problems.iter().map(|(name, problem)| (*name, problem));
     output::tell(&output::losses_of_copy(named));

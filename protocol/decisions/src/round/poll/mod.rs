@@ -3,13 +3,13 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
-use skein_model::round::{Fingerprint, Partition, PartitionScope, PlanFollow, SourceListing, partition_name};
+use skein_model::round::{Fingerprint, Partition, PartitionScope, PlanFollow, SourceListing, Writer, partition_name};
 use skein_model::source::SourceColumn;
 use skein_policy::Follow;
 
@@ -104,6 +104,7 @@ impl TableWatch {
         let mut pending = BTreeMap::new();
         let last_poll = if self.polled_at > 0 { self.polled_at } else { in_step_at };
         let mut found = Observation { settled: None, behind: 0, as_of: began, waiting: None, again_at: None };
+        let jobs = RunningJobs::of(listing, follow, now);
         let (mut settled, mut oldest) = (Settled::default(), u64::MAX);
         for (partition, both) in copied.differences(listing).into_iter().filter(|(one, _)| !copied.held.contains(one)) {
             let fingerprint = both.listed;
@@ -116,7 +117,8 @@ impl TableWatch {
                 earlier.filter(|earlier| !is_copied(earlier)).map_or(last_poll, |earlier| earlier.behind_since);
             let settles_at = unchanged_since + follow.settle.millis();
             let is_patient = now < unchanged_since + follow.max_lag_millis();
-            let waits = hold(listing, (&partition, fingerprint), follow, now, is_patient)
+            let waits = jobs
+                .hold(&partition, fingerprint, is_patient)
                 .or(Some("is empty, as during an overwrite")
                     .filter(|_| is_patient && listing.emptied.contains(&partition)))
                 .or(Some("has not settled").filter(|_| began < settles_at))
@@ -148,22 +150,47 @@ impl TableWatch {
     }
 }
 
-/// Why a running job keeps a partition from being copied. Signs older than `maxLag` are the litter of jobs that died.
-///
-/// An overwrite deletes a partition before its job shows which one it writes. So while `is_patient`, any job of the table
-/// holds a partition that is gone, unless a metastore has dropped it.
-pub(crate) fn hold(
-    listing: &SourceListing,
-    (partition, fingerprint): (&Partition, Fingerprint),
-    follow: &Follow,
-    now: u64,
-    is_patient: bool,
-) -> Option<&'static str> {
-    let may_be_overwritten = fingerprint == 0 && (!listing.is_registered || listing.emptied.contains(partition));
-    let mut running = listing.writers.iter().filter(|writer| now < writer.modified_at + follow.max_lag_millis());
-    let is_held = running.any(|writer| match &writer.partition {
-        Some(written) if partition.starts_with(written) => true,
-        _ => may_be_overwritten && is_patient && writer.partition.is_none(),
-    });
-    (is_held && !defects::is(Defect::UnsettledPublished)).then_some("has the staging folder of a running job")
+/// The jobs that are writing a table. Signs older than `maxLag` are the litter of jobs that died.
+pub(crate) struct RunningJobs<'a> {
+    listing: &'a SourceListing,
+    writers: Vec<&'a Writer>,
+    /// A job with dynamic partitions has one `_temporary` above them, which does not name those that its finished tasks have
+    /// filled. While there is one, these are the partitions with a recent file.
+    maybe_filled: BTreeSet<Partition>,
+}
+
+impl<'a> RunningJobs<'a> {
+    pub(crate) fn of(listing: &'a SourceListing, follow: &Follow, now: u64) -> Self {
+        let is_recent = |modified_at: u64| now < modified_at + follow.max_lag_millis();
+        let writers: Vec<_> = listing.writers.iter().filter(|writer| is_recent(writer.modified_at)).collect();
+        let is_above_partitions = |writer: &&Writer| {
+            writer.partition.is_none() && writer.path.as_ref().is_some_and(|path| path.ends_with("/_temporary"))
+        };
+        let mut maybe_filled = BTreeSet::new();
+        if writers.iter().any(is_above_partitions) {
+            let recent = listing.files.iter().filter(|file| is_recent(file.modified_nanos / 1_000_000));
+            maybe_filled.extend(recent.map(|file| file.partition));
+        }
+        Self { listing, writers, maybe_filled }
+    }
+
+    /// Why a job keeps a partition from being copied.
+    ///
+    /// An overwrite deletes a partition before its job shows which one it writes. So while `is_patient`, any job of the table
+    /// holds a partition that is gone, unless a metastore has dropped it.
+    pub(crate) fn hold(
+        &self,
+        partition: &Partition,
+        fingerprint: Fingerprint,
+        is_patient: bool,
+    ) -> Option<&'static str> {
+        let listing = self.listing;
+        let may_be_overwritten = fingerprint == 0 && (!listing.is_registered || listing.emptied.contains(partition));
+        let is_held = self.maybe_filled.contains(partition)
+            || self.writers.iter().any(|writer| match &writer.partition {
+                Some(written) if partition.starts_with(written) => true,
+                _ => may_be_overwritten && is_patient && writer.partition.is_none(),
+            });
+        (is_held && !defects::is(Defect::UnsettledPublished)).then_some("has the staging folder of a running job")
+    }
 }

@@ -401,6 +401,17 @@ fn a_partition_is_not_copied_beside_the_staging_folder_of_a_running_job() {
 }
 
 #[test]
+fn a_repeated_copy_adds_no_partition_beside_the_staging_folder_of_the_table() {
+    let world = World::with(&[("jan/t/dt=1/x", FEW)]);
+    let copy = "skein copy legacy/warehouse/jan/t new";
+    without_node(&world, copy, 0);
+    let job = "(cd legacy/warehouse/jan/t; mkdir -p _temporary/0 dt=2; cp dt=1/x dt=2/x)";
+    let refusal = without_node(&world, &format!("{job}; {copy}"), 3);
+    assert!(refusal.contains("staging folder"), "{refusal}");
+    assert!(without_node(&world, &format!("rm -r legacy/warehouse/jan/t/_temporary; {copy}"), 0).contains("6 rows"));
+}
+
+#[test]
 fn a_first_replacement_by_fewer_rows_says_so_in_its_verdict() {
     let world = World::with(&[("jan/t/x", FEW), ("feb/t/x", "SELECT i AS id FROM range(1) t(i)")]);
     let script = "skein copy legacy/warehouse/jan/t new
