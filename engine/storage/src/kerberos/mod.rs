@@ -4,13 +4,12 @@ mod fault;
 mod keytab;
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 use skein_gssapi::{Context, Login};
 use skein_model::connection::Kerberos;
 
-use crate::threads::lock;
 pub use fault::KerberosError;
 
 /// The ticket cache of each login with a keytab. Caches in memory belong to the process.
@@ -19,7 +18,7 @@ static CACHES_MADE: AtomicU64 = AtomicU64::new(0);
 
 /// Begins a context with the principal `service`; also returns the first token to send.
 pub fn initiate(client: &Kerberos, service: &str) -> Result<(Context, Vec<u8>), KerberosError> {
-    let cache = lock(&CACHES).get(client).cloned();
+    let cache = CACHES.lock().unwrap_or_else(PoisonError::into_inner).get(client).cloned();
     // When a renewal fails, the library says only that the cached ticket has expired. A new login gives the reason.
     cache.and_then(|cache| with_cache(client, Some(&cache), service).ok()).map_or_else(|| log_in(client, service), Ok)
 }
@@ -40,7 +39,7 @@ pub fn log_in(client: &Kerberos, service: &str) -> Result<(Context, Vec<u8>), Ke
 fn in_new_cache<T, E>(client: &Kerberos, log_in: impl FnOnce(&str) -> Result<T, E>) -> (Result<T, E>, Option<String>) {
     let cache = format!("MEMORY:skein-{}", CACHES_MADE.fetch_add(1, Ordering::Relaxed));
     match log_in(&cache) {
-        Ok(begun) => (Ok(begun), lock(&CACHES).insert(client.clone(), cache)),
+        Ok(begun) => (Ok(begun), CACHES.lock().unwrap_or_else(PoisonError::into_inner).insert(client.clone(), cache)),
         Err(error) => (Err(error), Some(cache)),
     }
 }
