@@ -58,6 +58,7 @@ fn a_small_table_is_verified_with_one_batch_less_and_the_same_findings() {
             simulate(async {
                 let mut ground = ground(2);
                 ground.config.small_tables = small_tables;
+                ground.world.make_small(&table("a"));
                 let site = ground.start(DAWN).await.unwrap();
                 site.apply(&policy("")).await;
                 site.until_committed().await;
