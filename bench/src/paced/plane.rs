@@ -177,6 +177,7 @@ impl Parts {
             partition: Vec::new(),
             adopted: None,
             layout: None,
+            proven: None,
         };
         Ok(BatchResult { files: vec![file], evidence, ..BatchResult::default() })
     }

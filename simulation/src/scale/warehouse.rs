@@ -247,6 +247,7 @@ impl Warehouse {
             rows => vec![StagedFile {
                 adopted: None,
                 layout: None,
+                proven: None,
                 location: String::new(),
                 kind: StagedKind::Data,
                 rows,

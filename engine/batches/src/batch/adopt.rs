@@ -73,6 +73,7 @@ impl ReadFile {
             partition: parts.and_then(|mut parts| parts.pop()).map(|part| part.partition).unwrap_or_default(),
             adopted: Some(columns),
             layout: Some(Box::new(layout)),
+            proven: None,
         })
     }
 

@@ -58,7 +58,17 @@ impl IndexedWriter {
         let (bytes, content) = finished.or_failure("writing a scratch file", &self.place)?;
         Counters::add(&work.counters.bytes_written, bytes);
         let location = self.place;
-        Ok(StagedFile { location, kind, rows, bytes, content, partition: Vec::new(), adopted: None, layout: None })
+        Ok(StagedFile {
+            location,
+            kind,
+            rows,
+            bytes,
+            content,
+            partition: Vec::new(),
+            adopted: None,
+            layout: None,
+            proven: None,
+        })
     }
 }
 

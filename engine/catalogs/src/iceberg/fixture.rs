@@ -132,6 +132,7 @@ pub(crate) fn write(files: &Files, plan: &Plan, batch_no: u32, batch: &RecordBat
             partition,
             adopted: None,
             layout: None,
+            proven: None,
         }
     });
     written.collect()

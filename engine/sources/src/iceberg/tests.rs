@@ -79,6 +79,7 @@ impl Site {
                 partition,
                 adopted: None,
                 layout: None,
+                proven: None,
             }
         });
         let request = skein_engine_testing::stage_request(&plan, staged.collect());

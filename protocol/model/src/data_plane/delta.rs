@@ -46,6 +46,7 @@ impl TargetFile {
             partition: serde_json::from_str(&self.partition).expect("a partition is recorded as a JSON array"),
             adopted: None,
             layout: None,
+            proven: None,
         }
     }
 }

@@ -236,6 +236,8 @@ pub struct StagedFile {
     pub adopted: Option<Vec<crate::inspection::AdoptedColumn>>,
     /// Present if it was adopted by a node of format 8.
     pub layout: Option<Box<crate::inspection::AdoptedLayout>>,
+    /// Present if it has carried chunks and awaits packing.
+    pub proven: Option<Box<crate::plan::carried::ProvenRows>>,
 }
 
 /// A finished batch.

@@ -3,6 +3,7 @@
 //! In: nothing (plain types; `planner` makes plans, `script` renders them). Holds: [`Plan`].
 //! Not here: estimates of time, names of nodes: they would change the hash.
 
+pub mod carried;
 pub mod change;
 pub mod comparison;
 mod description;

@@ -141,6 +141,7 @@ impl ScratchWriter {
             partition: Vec::new(),
             adopted: None,
             layout: None,
+            proven: None,
         })
     }
 }

@@ -86,6 +86,7 @@ impl<'a> SparkFiles<'a> {
                 partition: Vec::new(),
                 adopted: None,
                 layout: None,
+                proven: None,
             });
         }
         unsynced.await_uploads().or_failure("writing a data file", &work.plan().target.location)?;

@@ -329,6 +329,7 @@ impl<'a> Sink<'a> {
                 partition,
                 adopted: None,
                 layout: None,
+                proven: None,
             },
         ));
         Ok(())

@@ -283,6 +283,7 @@ fn adopted(plan: &Plan, tables: &[SourceTable], moved: &[Moved]) -> Vec<(StagedF
             partition: table.part.map(|part| Value::String(cells::part_name(part))).into_iter().collect(),
             adopted: Some(Vec::new()),
             layout: None,
+            proven: None,
         };
         (file, object)
     };
@@ -388,6 +389,7 @@ pub(super) fn write_one(
         partition,
         adopted: None,
         layout: None,
+        proven: None,
     };
     let BatchRequest { plan, run, epoch, attempt, .. } = request;
     let author = Author { migration: plan.migration, run: *run, epoch: *epoch, attempt: *attempt };

@@ -139,6 +139,7 @@ fn write(inner: &mut Inner, name: &Name, folder: &str, mut table: Metadata, writ
             partition,
             adopted: None,
             layout: None,
+            proven: None,
         });
         inner.store.put(&location, object);
     }
