@@ -43,6 +43,13 @@ impl OwnNode {
         Ok(node)
     }
 
+    /// Starts a temporary node with the source of `connections`, and a new target in `folder`.
+    pub(super) fn with_empty_target(folder: &Path, connections: &Value, arguments: &[OsString]) -> Result<Self> {
+        let target = folder.join("lake");
+        let lake = json!({ "kind": "iceberg", "warehouse": target, "catalogFile": target.join("catalog.db") });
+        Self::temporary(&json!({ "legacy": connections["legacy"], "lake": lake }), arguments)
+    }
+
     /// Writes a configuration with these connections into `file`, and launches it.
     pub(super) fn start(file: &Path, connections: &Value, arguments: &[OsString]) -> Result<Self> {
         let data = file.with_file_name(DATA);
@@ -108,10 +115,7 @@ pub(super) fn plan_afresh(
     arguments: &[OsString],
 ) -> Result<Vec<PlannedDataset>> {
     let folder = scratch()?;
-    let target = folder.path().join("lake");
-    let lake = json!({ "kind": "iceberg", "warehouse": target, "catalogFile": target.join("catalog.db") });
-    let connections = json!({ "legacy": connections["legacy"], "lake": lake });
-    let node = OwnNode::temporary(&connections, arguments)?;
+    let node = OwnNode::with_empty_target(folder.path(), connections, arguments)?;
     let (planned, ..) = crate::commands::plan::planned_with(&node.client, &serde_json::to_string(policy)?, query)?;
     node.stop().map(|()| planned)
 }

@@ -198,7 +198,7 @@ fn plain_files_are_copied_with_their_reading_and_again_when_asked_or_gone() {
     }
 
     std::fs::write(world.warehouse().join("shop/events/2024/01/a.parquet"), "PAR1 cut off").unwrap();
-    let refused = copy(&format!("{named} --anew")).ended_with(1).stderr;
+    let refused = copy(&format!("{named} --anew")).ended_with(3).stderr;
     assert!(refused.contains("nothing was rolled back"), "{refused}");
 }
 

@@ -12,6 +12,7 @@ mod masks;
 mod overlapping;
 mod pipelines;
 mod removals;
+mod repeating;
 mod screens;
 
 use std::path::Path;

@@ -1,6 +1,7 @@
 //! Rolls back tables that an earlier `copy` published, so that this one copies them from the beginning.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 
 use anyhow::{Result, bail};
 use serde_json::Value;
@@ -9,16 +10,18 @@ use skein_ledger::Phase;
 use skein_ledger::migration::created_local_folder;
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
 use skein_model::ids::TableName;
+use skein_model::omission::OmissionKind;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_policy::Policy;
 use skein_protocol::api::{Action, DiffLine, MigrationRow, Report};
 
 use crate::client::Client;
 use crate::commands::migrations::outcome::await_ends;
-use crate::commands::plan;
+use crate::commands::{plan, wait};
 use crate::local::advice::within_copy;
 use crate::local::merge::sources_of;
-use crate::local::node::plan_afresh;
+use crate::local::node::{OwnNode, plan_afresh, scratch};
+use crate::local::rules::COPY_POLICY;
 use crate::local::state::{LedgerFolder, RecordedSettings, Settings};
 use crate::local::tables::{act, reason_of};
 use crate::output::{self, note};
@@ -29,21 +32,27 @@ use crate::output::{self, note};
 pub(super) struct NeedsConsent {
     question: String,
     /// The arguments of a rollback, after which the new copy can be approved.
-    rollback: Option<[String; 4]>,
+    rollback: [String; 4],
 }
 
 impl NeedsConsent {
     pub(super) fn suggest(&self) {
-        if let Some(arguments) = &self.rollback {
-            let purpose = "to lift the masks, roll the table back, repeat this command, and approve its plan";
-            output::next(purpose, &arguments.each_ref().map(String::as_str));
-        }
+        let purpose = "to lift the masks, roll the table back, repeat this command, and approve its plan";
+        output::next(purpose, &self.rollback.each_ref().map(String::as_str));
     }
 }
 
-/// Refuses unless each table can be planned from its sources: a published table may be the only copy that is left. The losses that
-/// a plan shows must be accepted too, and new rules must keep the masks, or the table would be empty while a person
-/// decides.
+/// The published tables whose new copy would not run.
+#[derive(Default)]
+pub(super) struct KeptTables {
+    pub(super) tables: Vec<(MigrationRow, Problem)>,
+    pub(super) sources: BTreeSet<TableName>,
+    /// Whether the policy selects further sources.
+    pub(super) has_others: bool,
+}
+
+/// Finds the tables that must not be rolled back, because their plans are refused or show a loss that is not accepted: a published
+/// table may be the only copy that is left. Refuses if new rules lack a mask, or the table would be empty while a person decides.
 pub(super) fn check_plans(
     client: &Client,
     ledger: &LedgerFolder,
@@ -51,10 +60,29 @@ pub(super) fn check_plans(
     connections: &Value,
     policy: &Policy,
     settings: &Settings,
-) -> Result<()> {
-    let mut missing = BTreeSet::new();
+) -> Result<KeptTables> {
+    let arguments = ledger.trial_arguments(connections)?;
+    let planned = plan_afresh(connections, policy, &[], &arguments)?;
+    let mut problems: BTreeMap<TableName, Problem> =
+        plan::refusals(&planned).map(|(name, problem)| (name.clone(), problem.clone())).collect();
+    let mut found: BTreeSet<TableName> = problems.keys().cloned().collect();
+    let mut has_staging = false;
+    for plan in planned.iter().filter_map(plan::ready) {
+        let sources = plan.sources().iter().map(|source| source.dataset.clone());
+        found.extend(sources.clone());
+        if let LossVerdict::Ask(problem) | LossVerdict::Refuse(problem) =
+            losses::before_first_copy(plan, &policy.spec.accept)
+        {
+            problems.extend(sources.map(|source| (source, problem.clone())));
+        }
+        has_staging |= plan.omissions.entries().iter().any(|one| one.kind == OmissionKind::UncommittedFiles);
+    }
+    if has_staging {
+        problems.extend(being_written(connections, policy, &arguments)?);
+    }
+    let mut kept = KeptTables::default();
     for row in rows {
-        let (selected, others): (Vec<_>, Vec<_>) =
+        let (sources, others): (Vec<_>, Vec<_>) =
             sources_of(client, row)?.into_iter().partition(|source| policy.spec.source.selects(source));
         if !others.is_empty() {
             bail!(
@@ -64,32 +92,19 @@ pub(super) fn check_plans(
                 output::some_of(others)
             );
         }
-        missing.extend(selected.iter().map(TableName::to_string));
+        let problem = if let Some(problem) = sources.iter().find_map(|source| problems.get(source)) {
+            problem.clone()
+        } else if let Some(missing) = sources.iter().find(|source| !found.contains(*source)) {
+            let next = "restore it, or select the other tables with --include. To publish a merge without that source, \
+                        give it another name and a new --state folder";
+            Problem::new(Code::NotFound, "the new copy", format!("the source of {missing} is gone or refused"), next)
+        } else {
+            continue;
+        };
+        kept.tables.push((row.clone(), problem));
+        kept.sources.extend(sources);
     }
-    let planned = plan_afresh(connections, policy, &[], &ledger.trial_arguments(connections)?)?;
-    let mut questions = Vec::new();
-    for plan in planned.iter().filter_map(plan::ready) {
-        let mut is_published = false;
-        for source in plan.sources() {
-            is_published |= missing.remove(&source.dataset.to_string());
-        }
-        if is_published && let LossVerdict::Ask(problem) = losses::before_first_copy(plan, &policy.spec.accept) {
-            questions.push((&plan.source.dataset, problem));
-        }
-    }
-    if !missing.is_empty() {
-        let problems = plan::refusals(&planned).filter(|(name, _)| missing.contains(&name.to_string()));
-        bail!(
-            "nothing was rolled back, because the source of {} is gone or refused\n{}next: mend that, or select the other tables with --include. \
-             To publish a merge without that source, give it another name and a new --state folder",
-            output::some_of(&missing),
-            output::by_cause("refused", problems)
-        );
-    }
-    if !questions.is_empty() {
-        let questions = output::losses_of_copy(questions.iter().map(|(name, problem)| (*name, problem)));
-        bail!(NeedsConsent { question: questions.trim_end().to_owned(), rollback: None });
-    }
+    kept.has_others = !found.is_subset(&kept.sources);
     // The rules that a table has already were approved, if they had to be.
     let recorded = RecordedSettings::read(client, ledger)?;
     for one in &planned {
@@ -97,16 +112,37 @@ pub(super) fn check_plans(
         if let Some(question) = lines.find(|line| line.name == DiffLine::PROTECTED)
             && let Some(plan) = plan::ready(one)
             && let Some(row) = rows.iter().find(|row| plan.sources().iter().any(|table| table.dataset == row.dataset))
+            && !kept.sources.contains(&row.dataset)
             && recorded.has_other_rules(row, settings)
         {
             let folder = ledger.path.display().to_string();
             bail!(NeedsConsent {
                 question: format!("{}: {}. Pass the --policy with its masks to keep them.", row.dataset, question.text),
-                rollback: Some(["rollback".to_owned(), row.id.to_string(), "--ledger".to_owned(), folder]),
+                rollback: ["rollback".to_owned(), row.id.to_string(), "--ledger".to_owned(), folder],
             });
         }
     }
-    Ok(())
+    Ok(kept)
+}
+
+/// The sources that a job is writing. Only the plan of an applied policy tells a running job's staging folder from an abandoned
+/// one. The policy requires an approval here, so no row is copied.
+fn being_written(connections: &Value, policy: &Policy, arguments: &[OsString]) -> Result<BTreeMap<TableName, Problem>> {
+    let mut document = serde_json::to_value(policy)?;
+    document["spec"]["approval"]["required"] = Value::Bool(true);
+    let folder = scratch()?;
+    let node = OwnNode::with_empty_target(folder.path(), connections, arguments)?;
+    node.client.apply(&document.to_string(), "skein copy")?;
+    wait::until(&node.client, COPY_POLICY, wait::at_rest)?;
+    let mut problems = BTreeMap::new();
+    for row in node.client.all_migrations(&[])? {
+        if row.problem == Some(Code::SourceChanged)
+            && let Some(problem) = node.client.migration(row.id)?.problem
+        {
+            problems.extend(sources_of(&node.client, &row)?.into_iter().map(|source| (source, problem.clone())));
+        }
+    }
+    node.stop().map(|()| problems)
 }
 
 /// The tables whose local folder was removed, with metadata and data.

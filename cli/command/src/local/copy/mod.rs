@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::problem::Code;
-use skein_policy::{Policy, UnusedMask};
+use skein_policy::{Policy, Strategy, UnusedMask};
 use skein_protocol::api::{Action, MigrationRow};
 
 use super::connections::{absolute, lake, warehouse_below};
@@ -241,15 +241,12 @@ impl CopyJob<'_> {
         mut published: Vec<MigrationRow>,
         unchanged: &Unchanged,
     ) -> Result<(Vec<CopiedTable>, Vec<UnusedMask>)> {
-        let Self { arguments, connections, policy, settings, .. } = self;
+        let Self { arguments, connections, policy, .. } = self;
         published.retain(|row| !unchanged.contains_key(&row.id));
         if arguments.anew && !published.is_empty() {
-            anew::check_plans(client, ledger, &published, connections, policy, settings)?;
-            let (same, moved): (Vec<_>, Vec<_>) =
-                published.into_iter().partition(|row| earlier::keeps_target(policy, row));
-            anew::roll_back(client, &same, "copying anew")?;
-            anew::roll_back(client, &moved, "rolling back, because the policy now names another target")?;
-        } else if !published.is_empty() {
+            return self.update_anew(client, ledger, published);
+        }
+        if !published.is_empty() {
             anew::roll_back(client, &anew::erased(client, published)?, "gone from the target, and copied again")?;
             let mut kept = selected(client, policy)?;
             kept.retain(|row| is_published(row) && !unchanged.contains_key(&row.id));
@@ -270,6 +267,37 @@ impl CopyJob<'_> {
             rows = selected(client, policy)?;
         }
         Ok((result::gather(client, &ledger.path, &rows, rechecks, &finished.copied)?, unused_masks))
+    }
+
+    /// Rolls back those of the `published` tables whose new copy would run, and copies all but the others.
+    fn update_anew(
+        self,
+        client: &Client,
+        ledger: &LedgerFolder,
+        mut published: Vec<MigrationRow>,
+    ) -> Result<(Vec<CopiedTable>, Vec<UnusedMask>)> {
+        let kept = anew::check_plans(client, ledger, &published, self.connections, self.policy, self.settings)?;
+        let stopped = result::gather_kept(client, &ledger.path, &kept.tables)?;
+        if !stopped.is_empty() {
+            note!("still published: {}", output::some_of(stopped.iter().map(|table| &table.row().target)));
+            // Without its earlier sources, a merge would put a new source alone into the kept table.
+            let is_merge = self.policy.spec.strategy == Strategy::Merge;
+            if !kept.has_others || is_merge || kept.sources.len() > TABLES_PER_POLICY {
+                note!("nothing was rolled back");
+                return Ok((stopped, Vec::new()));
+            }
+        }
+        let policy = excluding(self.policy, kept.sources.iter())?;
+        let applied = excluding(self.applied, kept.sources.iter())?;
+        published.retain(|row| !kept.sources.contains(&row.dataset));
+        let (same, moved): (Vec<_>, Vec<_>) =
+            published.into_iter().partition(|row| earlier::keeps_target(&policy, row));
+        anew::roll_back(client, &same, "copying anew")?;
+        anew::roll_back(client, &moved, "rolling back, because the policy now names another target")?;
+        let job = CopyJob { policy: &policy, applied: &applied, ..self };
+        let (mut tables, unused_masks) = job.update(client, ledger, Vec::new(), &Unchanged::new())?;
+        tables.extend(stopped);
+        Ok((tables, unused_masks))
     }
 
     /// Updates the tables whose targets exist because a command with another SOURCE has published them, and replaces their results.

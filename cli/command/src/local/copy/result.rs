@@ -165,6 +165,30 @@ pub(super) fn gather(
     Ok(tables)
 }
 
+/// The tables that `--anew` has not rolled back, each with the problem of its new plan. The ledger does not have that problem.
+pub(super) fn gather_kept(
+    client: &Client,
+    ledger: &Path,
+    kept: &[(MigrationRow, Problem)],
+) -> Result<Vec<CopiedTable>> {
+    let mut tables = Vec::new();
+    for (row, problem) in kept {
+        let mut report: Report = client.part_of(row.id, "report")?;
+        report.migration.row.problem = Some(problem.code);
+        report.migration.problem = Some(problem.clone());
+        tables.push(CopiedTable {
+            row: report.migration.row.clone(),
+            report: Some(report),
+            ledger: ledger.to_owned(),
+            recheck: None,
+            is_shared: false,
+            source: None,
+            obstacle: None,
+        });
+    }
+    Ok(tables)
+}
+
 /// Whether the row of a table that this command has `copied` has all that a brief result says of it.
 fn is_plain_copy(row: &MigrationRow, copied: &Outlines) -> bool {
     row.phase == Phase::Committed

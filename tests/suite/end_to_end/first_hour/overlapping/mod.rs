@@ -555,8 +555,9 @@ fn a_command_finds_an_earlier_merge_by_any_of_its_sources() {
     assert!(merge("--include a.fr,a.it --state other", "some", 0).contains("6 rows"));
 
     run("rm -r legacy/warehouse/a.db/it", 0);
-    let refused = merge("--anew", "all", 1);
-    assert!(refused.contains("nothing was rolled back, because the source of a.it is gone"), "{refused}");
+    let refused = merge("--anew", "all", 3);
+    assert!(refused.contains("nothing was rolled back"), "{refused}");
+    assert!(refused.contains("source of a.it is gone"), "{refused}");
     for sources in ["a.de,a.fr", "a.fr"] {
         let refused = merge(&format!("--anew --include {sources}"), "all", 1);
         assert!(refused.contains("a.it, which this command does not select"), "{refused}");

@@ -1,0 +1,38 @@
+//! `skein copy` of several tables, of which some stop or were published before.
+
+use std::path::Path;
+
+use super::shell;
+
+/// Runs a script, and returns all that it prints, with single spaces between the words.
+fn run(folder: &Path, script: &str, code: i32) -> String {
+    let answer = shell(folder, script).ended_with(code);
+    (answer.stdout + &answer.stderr).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_copy_anew_rolls_back_only_the_tables_whose_new_plan_would_run() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let files = "for t in busy cut good; do mkdir -p wh/a.db/$t/dt=1; (echo id; seq 3) >wh/a.db/$t/dt=1/a.csv; done";
+    run(folder, &format!("{files}; skein copy wh lake"), 0);
+    let metadata = "find lake/a/busy lake/a/cut -name '*.metadata.json' | sort";
+    let before = run(folder, metadata, 0);
+    let changes = "cd wh/a.db; mkdir -p busy/dt=1/_temporary/0
+        rm cut/dt=1/a.csv; echo 'PAR1 cut off' >cut/dt=1/a.parquet";
+    run(folder, changes, 0);
+
+    let anew = "skein copy wh lake --anew --policy - <<<'filter: id > 1'";
+    let said = run(folder, anew, 3);
+    assert!(said.contains("2 tables need attention. a.good is published"), "{said}");
+    assert!(said.contains("under the rules: 2 rows."), "{said}");
+    assert!(said.contains("still published: a.busy, a.cut"), "{said}");
+    assert!(said.contains("SOURCE_CHANGED: a.busy"), "{said}");
+    assert_eq!(run(folder, metadata, 0), before);
+
+    // The staging folder of a job that failed long ago is no obstacle.
+    run(folder, "find wh/a.db/busy/dt=1/_temporary -exec touch -t 202001010000 {} +", 0);
+    let said = run(folder, anew, 3);
+    assert!(said.contains("1 table needs attention. 2 tables are published"), "{said}");
+    assert!(said.contains("under the rules: 4 rows."), "{said}");
+}
