@@ -36,3 +36,15 @@ fn a_copy_anew_rolls_back_only_the_tables_whose_new_plan_would_run() {
     assert!(said.contains("1 table needs attention. 2 tables are published"), "{said}");
     assert!(said.contains("under the rules: 4 rows."), "{said}");
 }
+
+#[test]
+fn a_short_result_counts_the_rows_that_rules_removed_and_lists_their_table_first() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let files = "mkdir -p wh/a.db/cut; cd wh/a.db; echo 'PAR1 cut off' >cut/a.parquet
+        for t in $(seq 12); do mkdir t$t; (echo id; seq 3) >t$t/a.csv; done; seq 2 >>t9/a.csv";
+    run(folder, files, 0);
+    let said = run(folder, "skein copy wh lake --policy - <<<'clean: [{ dropDuplicates: exact }]'", 3);
+    assert!(said.contains("36 rows. Rules removed 2 rows."), "{said}");
+    assert!(said.contains("READ BACK a.t9 3 2 equal"), "{said}");
+}

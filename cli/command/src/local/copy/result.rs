@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use itertools::Itertools;
 use serde_json::json;
 use skein_decisions::verify::VerificationReport;
 use skein_ledger::Phase;
@@ -74,6 +75,12 @@ impl CopiedTable {
             (Some(evidence), None) if evidence.change.is_some() => format!("+{}", number(evidence.found.rows)),
             _ => self.row().rows_cell(),
         }
+    }
+
+    /// The rows that the rules have removed from a new copy, if it has such rules.
+    fn removed_by_rules(&self) -> Option<u64> {
+        let removed = &self.new_evidence()?.removed;
+        (!removed.is_empty()).then(|| removed.iter().map(|rule| rule.rows.rows).sum())
     }
 
     /// Whether the table of its name in the catalog is unknown to its ledger.
@@ -289,12 +296,14 @@ fn verdict(done: &[&CopiedTable], stopped: &[&CopiedTable]) -> String {
     let rows: Option<u64> = done.iter().map(|table| table.row().rows).sum();
     let rows = rows.map(|rows| format!(": {}", counted(rows, "row"))).unwrap_or_default();
     let rows = with_window(rows, done.iter().find_map(|table| table.report.as_ref()?.window.as_deref()));
+    let removed: u64 = done.iter().filter_map(|table| table.removed_by_rules()).sum();
+    let removed = if removed > 0 { format!(" Rules removed {}.", counted(removed, "row")) } else { String::new() };
     let failed = counted_as(stopped.len() as u64, "table needs", "tables need");
     match (done, stopped) {
         ([], []) => "No table is selected.".to_owned(),
-        (_, []) => format!("{published}{rules}{rows}."),
+        (_, []) => format!("{published}{rules}{rows}.{removed}"),
         ([], _) => format!("{failed} attention."),
-        _ => format!("{failed} attention. {published}{rules}{rows}."),
+        _ => format!("{failed} attention. {published}{rules}{rows}.{removed}"),
     }
 }
 
@@ -372,17 +381,13 @@ fn tell_obstacles(stopped: &[&CopiedTable]) {
 
 fn listing(done: &[&CopiedTable], lines: usize) -> String {
     let mut listing = Table::new(&["TABLE", ">ROWS", ">REMOVED BY RULES", "CHECKSUM EXPECTED", "READ BACK"]);
-    for table in done {
-        let mut removed = String::new();
-        let mut checksum = String::new();
-        if let Some(evidence) = table.new_evidence() {
-            if !evidence.removed.is_empty() {
-                removed = number(evidence.removed.iter().map(|rule| rule.rows.rows).sum());
-            }
-            if output::is_verbose() {
-                checksum = evidence.expected.sum.to_string();
-            }
-        }
+    // The listing may be cut off, so the tables with removed rows come first.
+    for table in done.iter().sorted_by_key(|table| table.removed_by_rules().unwrap_or(0) == 0) {
+        let removed = table.removed_by_rules().map(number).unwrap_or_default();
+        let checksum = match table.new_evidence() {
+            Some(evidence) if output::is_verbose() => evidence.expected.sum.to_string(),
+            _ => String::new(),
+        };
         let read_back = if table.checked() == Checked::Metadata {
             let is_updated = table.recheck.as_ref().is_some_and(|recheck| !recheck.events.is_empty());
             format!("{}; in sync, and its files are present", if is_updated { "updated" } else { "earlier" })
