@@ -48,3 +48,22 @@ fn a_short_result_counts_the_rows_that_rules_removed_and_lists_their_table_first
     assert!(said.contains("36 rows. Rules removed 2 rows."), "{said}");
     assert!(said.contains("READ BACK a.t9 3 2 equal"), "{said}");
 }
+
+#[test]
+fn the_copy_after_an_interrupt_prints_the_notes_of_the_tables_that_were_published_before_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let copy = "skein copy t lake --policy - <<<'clean: [{ dropDuplicates: exact }]'";
+    run(folder, r"mkdir t; printf 'id,mass\n1,2.5\n2,NA\n2,NA\n' >t/a.csv", 0);
+    run(folder, copy, 0);
+    // An interrupt after the table's commit leaves this mark.
+    let mark = r#"sed -i "s|\"unfinished\":null|\"unfinished\":\"$(pwd -P)/t\"|" lake/.skein/*/summary.json"#;
+    run(folder, mark, 0);
+
+    let resumed = run(folder, copy, 0);
+    let repeated = run(folder, copy, 0);
+    for note in ["Rules removed 1 row.", "These columns are strings"] {
+        assert!(resumed.contains(note), "{resumed}");
+        assert!(!repeated.contains(note), "{repeated}");
+    }
+}

@@ -252,8 +252,9 @@ impl CopyJob<'_> {
             kept.retain(|row| is_published(row) && !unchanged.contains_key(&row.id));
             earlier::check_reading(client, &kept, connections, policy)?;
         }
+        let is_resumed = ledger.summary()?.unfinished.is_some();
         let Copied { earlier, unused_masks, mut finished } = copy(client, ledger, self)?;
-        let mut rechecks = recheck::run(client, earlier, unchanged, arguments.verify)?;
+        let mut rechecks = recheck::run(client, earlier, unchanged, arguments.verify, is_resumed)?;
         let mut rows = selected_among(client, policy, finished.all)?;
         if rechecks.keys().any(|id| !unchanged.contains_key(id)) {
             let gone = anew::gone(client, selected(client, policy)?)?;

@@ -50,6 +50,9 @@ pub(super) struct Recheck {
     /// Whether the table has not changed, and its report has nothing that the result would mention.
     #[serde(skip)]
     pub(super) is_unremarkable: bool,
+    /// Whether an interrupted command may have published it, and so has not printed the notes of its first copy.
+    #[serde(skip)]
+    pub(super) is_unreported: bool,
     /// The notes of its rounds, sorted by their sentences.
     #[serde(flatten)]
     pub(super) notes: Notes,
@@ -77,18 +80,20 @@ pub(super) fn run(
     mut tables: Vec<MigrationRow>,
     unchanged: &Unchanged,
     reads_rows: bool,
+    is_resumed: bool,
 ) -> Result<Rechecks> {
+    let rounds_before = rounds::round_counts(&tables);
     let begin = |row: &MigrationRow| Recheck {
         target: row.target.clone(),
         checked: if unchanged.contains_key(&row.id) { Checked::Metadata } else { Checked::Failed },
         events: Vec::new(),
         removals: Vec::new(),
         is_unremarkable: unchanged.get(&row.id).is_some_and(|table| !table.may_have_remarks),
+        is_unreported: is_resumed && rounds_before[&row.id] == 0,
         notes: Default::default(),
     };
     let mut rechecks: Rechecks = tables.iter().map(|row| (row.id, begin(row))).collect();
     tables.retain(|row| !unchanged.contains_key(&row.id));
-    let rounds_before = rounds::round_counts(&tables);
     let (mut open, answer) = rounds::request(client, tables, true)?;
     for row in &open {
         let Some(recheck) = rechecks.get_mut(&row.id) else { continue };
@@ -173,6 +178,7 @@ mod tests {
             events: Vec::new(),
             removals: Vec::new(),
             is_unremarkable: false,
+            is_unreported: false,
             notes: sorted(notes),
         };
         assert_eq!(serde_json::to_value(&recheck).unwrap()["notes"], json!(["warning: a", "warning: b"]));

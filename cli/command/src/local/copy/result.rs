@@ -58,9 +58,14 @@ impl CopiedTable {
         self.report.as_ref()?.migration.problem.as_ref()
     }
 
-    /// The evidence of its first copy, if this command has made that.
+    /// Whether its first copy is by this command, or by the interrupted one that this command continues.
+    fn is_new(&self) -> bool {
+        self.recheck.as_ref().is_none_or(|recheck| recheck.is_unreported)
+    }
+
+    /// The evidence of its first copy, if that is new.
     fn new_evidence(&self) -> Option<&TableEvidence> {
-        self.report.as_ref()?.table.as_ref().filter(|_| self.recheck.is_none())
+        self.report.as_ref()?.table.as_ref().filter(|_| self.is_new())
     }
 
     /// The source, or the target if that has several sources.
@@ -139,7 +144,7 @@ pub(super) fn gather(
     for row in rows {
         let mut recheck = rechecks.remove(&row.id);
         let (is_unremarkable, has_example) = match &recheck {
-            Some(recheck) => (recheck.is_unremarkable, &mut has_earlier_example),
+            Some(recheck) => (recheck.is_unremarkable && !recheck.is_unreported, &mut has_earlier_example),
             None => (is_plain_copy(row, copied) && !output::is_verbose(), &mut has_new_example),
         };
         // The first of each kind stands for the others in the remarks, and may be the example of how to read a table.
@@ -412,11 +417,8 @@ fn remarks(tables: &[CopiedTable], lines: usize) -> String {
     if earlier().any(|(recheck, _)| recheck.checked == Checked::Metadata) {
         text += &output::fitted("Rows that were copied earlier were not read again; --verify does that.\n");
     }
-    let copied: Vec<&Report> = tables
-        .iter()
-        .filter(|table| table.is_done() && table.recheck.is_none())
-        .flat_map(|table| &table.report)
-        .collect();
+    let copied: Vec<&Report> =
+        tables.iter().filter(|table| table.is_done() && table.is_new()).flat_map(|table| &table.report).collect();
     for report in &copied {
         // Only the report's own verdict counts rejected and replaced rows.
         let has_more = report.table.as_ref().is_some_and(|table| table.rejects.is_some() || table.change.is_some());
@@ -428,7 +430,9 @@ fn remarks(tables: &[CopiedTable], lines: usize) -> String {
         text += &understood::changed_values(&copied);
         text += &understood::omissions_and_notes(&copied);
     }
-    text += &output::omissions(earlier().map(|(recheck, report)| (&recheck.target, &report.omissions)));
+    let others = tables.iter().filter(|table| !(table.is_done() && table.is_new()));
+    let others = others.filter_map(|table| table.recheck.as_ref().zip(table.report.as_ref()));
+    text += &output::omissions(others.map(|(recheck, report)| (&recheck.target, &report.omissions)));
     let of_rounds =
         earlier().map(|(recheck, report)| (&recheck.target, understood::sentences(&recheck.notes, &report.omissions)));
     text += &understood::notes(of_rounds);
