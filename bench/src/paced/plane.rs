@@ -155,6 +155,7 @@ impl Parts {
             inputs: Default::default(),
             view: None,
             adoption: Default::default(),
+            carriable: Default::default(),
         })
     }
 

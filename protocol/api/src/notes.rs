@@ -68,6 +68,7 @@ fn is_routine(kind: &NoteKind) -> bool {
         | NoteKind::Text(TextNote::TypesInferred { .. } | TextNote::MoreStayStrings { .. } | TextNote::JsonBeyondLines { .. })
         // Values that do lose nanoseconds are counted as an omission.
         | NoteKind::Timestamps(TimestampNote::CutToMicroseconds { .. } | TimestampNote::InstantsKept { .. })
+        | NoteKind::Work(WorkNote::CarriedShare { .. })
         | NoteKind::Work(WorkNote::ExpectedFiles { .. } | WorkNote::DeduplicationStages { .. }) => true,
         _ => false,
     }
@@ -198,6 +199,8 @@ mod tests {
     #[test]
     fn routine_notes_are_not_notable_but_a_hint_on_types_is() {
         assert!(notable(&Notes::from_iter([SourceNote::Undescribed])).is_empty());
+        let carried = WorkNote::CarriedShare { percent: 94, rules_remove_rows: false };
+        assert!(notable(&Notes::from_iter([carried])).is_empty());
 
         let hint = Notes::from_iter([TextNote::MayConvert { columns: vec!["n".to_owned()], has_null_words: false }]);
         assert_eq!(notable(&hint), hint);

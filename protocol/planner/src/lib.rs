@@ -271,6 +271,8 @@ fn finish(draft: Planned, policy: &Policy, inspection: &Inspection) -> Planned {
     plan.notes.extend(on_readers);
     let on_row_ids = readers::row_lineage(policy, &plan);
     plan.notes.extend(on_row_ids);
+    let on_carrying = layout::carried_share::note(&plan, policy, &inspection.carriable);
+    plan.notes.extend(on_carrying);
     // A plan without expressions names no dialect, so that it has the form of every release.
     if plan.has_expressions() {
         plan.dialect = Dialect::Hive;

@@ -33,6 +33,7 @@ pub fn unite(policy: &Policy, mut tables: Vec<Inspection>, earlier: &EarlierColu
         deferred: None,
         readings: Vec::new(),
         facts: Default::default(),
+        carriable: Default::default(),
         problems: Vec::new(),
         notes: Default::default(),
         omissions: Default::default(),
@@ -47,6 +48,10 @@ pub fn unite(policy: &Policy, mut tables: Vec<Inspection>, earlier: &EarlierColu
             .map(|problem| Problem { what: format!("{name}: {}", problem.what), ..problem.clone() });
         union.problems.extend(own);
         union.readings.extend_from_slice(&table.readings);
+        // A table in another format has no chunks, and its bytes are all encoded.
+        union.carriable.all_bytes +=
+            if table.carriable.is_empty() { table.files.bytes() } else { table.carriable.all_bytes };
+        union.carriable.columns.extend_from_slice(&table.carriable.columns);
         union.notes.extend(table.notes.iter().map(|note| note.of_table(name)));
         let omissions = table.omissions.entries().iter();
         union.omissions.extend(omissions.map(|omission| Omission { table: Some(name.clone()), ..omission.clone() }));

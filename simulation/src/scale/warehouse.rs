@@ -180,6 +180,7 @@ impl Warehouse {
         Inspection {
             view: None,
             adoption: Default::default(),
+            carriable: Default::default(),
             dataset: migration.dataset.clone(),
             connection: "legacy".into(),
             location: format!("/warehouse/{}.db/{}", migration.dataset.database, migration.dataset.table),

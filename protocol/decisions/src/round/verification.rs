@@ -6,6 +6,7 @@ use skein_ledger::entry::RulesApproval;
 use skein_model::data_plane::Survey;
 use skein_model::defects::{self, Defect};
 use skein_model::inspection::Inspection;
+use skein_model::note::{NoteKind, WorkNote};
 use skein_model::plan::{Batch, Plan, PlanKind, PlanTarget, Stage, StageKind};
 use skein_model::round::{
     ArchivedFiles, FileGroup, FileId, GroupId, GroupKind, Partition, PartitionFiles, PartitionScope, PlannedRound,
@@ -131,6 +132,7 @@ impl RoundPlanner {
         plan.target.evolved_ids.clone_from(&approved.target.evolved_ids);
         plan.rejects.clone_from(&approved.rejects);
         plan.checks.spark64 = false;
+        plan.notes.retain(|kind| !matches!(kind, NoteKind::Work(WorkNote::CarriedShare { .. })));
         // An upsert's verification needs the keys of the rows of others, and rewrites none.
         let source_files = plan.source.files.len();
         if let Some(stage) = plan.stages.last_mut() {

@@ -3,7 +3,9 @@
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
 mod adoption;
+mod carriable;
 pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn, AdoptedLayout};
+pub use carriable::{CarriableChunks, CarriableColumn};
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -86,6 +88,10 @@ pub struct Inspection {
     /// Whether its files can be adopted.
     #[serde(default)]
     pub adoption: Adoptability,
+    /// Which of its bytes need not be encoded again.
+    #[serde(default, skip_serializing_if = "CarriableChunks::is_empty")]
+    #[schemars(skip)]
+    pub carriable: CarriableChunks,
     /// Present if it is a view.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub view: Option<ViewDefinition>,

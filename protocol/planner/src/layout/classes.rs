@@ -126,7 +126,7 @@ pub(super) fn shared_keys(plan: &Plan) -> Option<usize> {
 }
 
 /// Whether each source partition has one target partition.
-fn is_partitioned_by_keys(plan: &Plan) -> bool {
+pub(super) fn is_partitioned_by_keys(plan: &Plan) -> bool {
     let is_key = |name: &String| plan.source.columns.iter().any(|column| column.partition && column.name == *name);
     plan.target.partitioning.iter().all(|field| source_column(plan, field).is_some_and(is_key))
 }

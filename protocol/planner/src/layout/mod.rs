@@ -3,6 +3,7 @@
 //! A *class* is a set of source files whose rows may share target partitions. One batch writes a class directly if that leaves
 //! enough batches for all cores. Otherwise several batches stage its rows, and the packing stage makes the files.
 
+pub(super) mod carried_share;
 mod classes;
 mod finer;
 mod merges;

@@ -68,6 +68,7 @@ pub(crate) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         inputs: Default::default(),
         view: None,
         adoption: Default::default(),
+        carriable: Default::default(),
     };
     match (existing, source) {
         (Some(table), _) => Ok(existing::inspect(inner, table, &scope, inspection)),

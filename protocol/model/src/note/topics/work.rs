@@ -48,6 +48,10 @@ sentences! {
             optional(*rules_remove_rows, ", before rules remove rows"),
             grouping.as_ref().map(|grouping| format!("; {grouping}")).unwrap_or_default(),
         ),
+        CarriedShare { percent: u64, rules_remove_rows: bool } => (
+            "{} {percent} % of the source's bytes are carried over without being encoded again",
+            if *rules_remove_rows { "up to" } else { "about" },
+        ),
         SparkWrites { connection: ConnectionName } => (
             "Spark ({connection}) writes the first copy, range by range; Skein reads its files and compares them \
              with its own reading of the source",
