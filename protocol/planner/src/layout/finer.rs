@@ -50,6 +50,7 @@ fn finer_bytes(files: &SourceFiles, sizes: &Granularity) -> Option<u64> {
 ///
 /// It goes by the plan's batches and not by its files, because an earlier run may have copied some of the files.
 pub(super) fn divide(plan: &mut Plan, sizes: &Granularity) {
+    divide_adopted(plan, sizes);
     // One batch finds the exact duplicates of a whole partition.
     let keeps_partitions = plan.stages.len() == 1 && plan.rules.iter().any(|one| one.rule == Rule::DropExactDuplicates);
     if keeps_partitions || !may_be_cut(plan) {
@@ -78,6 +79,23 @@ pub(super) fn divide(plan: &mut Plan, sizes: &Granularity) {
             });
         }
     }
+}
+
+/// Adopted files stay whole. Their batches write nothing, so they can be small in a store too.
+fn divide_adopted(plan: &mut Plan, sizes: &Granularity) {
+    let files = &plan.source.files;
+    let Some(most_bytes) = finer_bytes(files, sizes) else { return };
+    // A verification keeps the strategy, but has other batches.
+    if plan.strategy.adopting_batches == 0 || plan.kind().is_read_only() {
+        return;
+    }
+    let [stage] = plan.stages.as_mut_slice() else { return };
+    let count = stage.batches.len().min(plan.strategy.adopting_batches as usize);
+    let inputs = stage.batches[..count].iter().flat_map(|batch| &batch.inputs);
+    let single: Vec<Batch> = inputs.map(|input| batch_of(*input, &files.at(input.file as usize))).collect();
+    let batches = up_to(single, most_bytes);
+    plan.strategy.adopting_batches = number(batches.len());
+    stage.batches.splice(..count, batches);
 }
 
 /// The files of one table that a plan's batches read.

@@ -218,6 +218,18 @@ fn a_small_table_gets_finer_batches_unless_that_would_make_smaller_files_or_a_no
 }
 
 #[test]
+fn adopted_files_get_finer_batches_but_stay_whole_and_before_the_copied_ones() {
+    let mut plan = small_table(&[8], 1_000, "");
+    let copied = plan.writing_batches()[1].clone();
+    plan.strategy.adopting_batches = 1;
+    plan.target.location = "s3://lake/table".to_owned();
+    assert_eq!(batch_counts(plan.clone(), &Granularity::NORMAL), [5]);
+    arrange(&mut plan, &Granularity::NORMAL);
+    assert_eq!(plan.strategy.adopting_batches, 4);
+    assert_eq!(plan.writing_batches()[4], copied);
+}
+
+#[test]
 fn a_partition_that_loses_its_exact_duplicates_stays_in_one_batch_and_keys_get_more_ranges() {
     let sizes = &Granularity::NORMAL;
     assert_eq!(batch_counts(small_table(&[16], 50_000, EXACT), sizes), [1]);
