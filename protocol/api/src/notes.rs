@@ -105,7 +105,7 @@ fn reworded(kind: &NoteKind) -> Option<String> {
         }
         NoteKind::Work(WorkNote::DeduplicationStages { has_keys }) => {
             let why = if *has_keys { "a key may occur in any file" } else { "a partition is too large for one batch" };
-            format!("finding duplicates takes two extra stages, because {why}")
+            format!("finding duplicates takes extra stages, because {why}")
         }
         NoteKind::Work(WorkNote::WitnessBeforeRules { .. }) => {
             "the witness checks all source rows, because its SQL cannot express every rule that removes rows".to_owned()

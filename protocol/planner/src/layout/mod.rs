@@ -12,6 +12,7 @@ mod shuffles;
 mod spark_ranges;
 #[cfg(test)]
 mod tests;
+mod ties;
 
 use skein_model::note::{NoteKind, WorkNote};
 use skein_model::pages::Granularity;
@@ -60,6 +61,7 @@ pub fn arrange(plan: &mut Plan, sizes: &Granularity) {
             plan.stages.push(Stage { kind: StageKind::Write, batches });
         }
         shuffles::add_shuffles(plan, sizes);
+        ties::add_stages(plan, sizes);
         if units.iter().any(|unit| unit.mode != PackMode::Keep) {
             add_packing(plan, units, sizes);
         }
