@@ -232,6 +232,16 @@ pub(crate) fn staged(mut plan: Plan, ranges: u32) -> Plan {
     plan
 }
 
+/// A plan of three stages with a second pass for its ties, in one batch over the whole files.
+pub(crate) fn with_tie_pass(mut plan: Plan) -> Plan {
+    let inputs = (0..).take(plan.source.files.len()).map(|file| BatchInput { file, row_groups: None }).collect();
+    let resolving = (0..2).map(|range| Batch { range: Some(range), ..Batch::default() }).collect();
+    let batches = vec![Batch { inputs, ..Batch::default() }];
+    plan.stages.insert(2, Stage { kind: StageKind::Identify { ranges: 2 }, batches });
+    plan.stages.insert(3, Stage { kind: StageKind::Resolve, batches: resolving });
+    plan
+}
+
 /// The plan as a fleet with tiny sizes arranges it, as if each row group had 64 MiB.
 pub(crate) fn spread(mut plan: Plan, sizes: &Granularity) -> Plan {
     let files = plan.source.files.clone();

@@ -54,6 +54,15 @@ struct OfFile {
 impl DuplicateRows {
     /// Reads the duplicate rows of the batch's files from what the stage before wrote.
     pub(crate) fn read(work: &Work<'_>) -> Result<Self, Failure> {
+        Self::read_listed(work, |kind| matches!(kind, StagedKind::Losers { .. }))
+    }
+
+    /// The same for the rows that the pass over keys has left in a tie.
+    pub(super) fn read_tied(work: &Work<'_>) -> Result<Self, Failure> {
+        Self::read_listed(work, |kind| matches!(kind, StagedKind::Identities { .. }))
+    }
+
+    fn read_listed(work: &Work<'_>, is_list: fn(StagedKind) -> bool) -> Result<Self, Failure> {
         let mut by_file: BTreeMap<u32, OfFile> = BTreeMap::new();
         for input in &work.batch()?.inputs {
             let rows = rows_of(work, input);
@@ -62,7 +71,7 @@ impl DuplicateRows {
         }
         let rules = work.plan().rules.len().min(1 << RULE_BITS);
         let mut number = 0_usize;
-        each_loser(work, |Loser { file, row, rule }| {
+        each_loser(work, is_list, |Loser { file, row, rule }| {
             if rule as usize >= rules {
                 return Err(internal("reading duplicate rows", format!("the plan has no rule number {rule}")));
             }
@@ -89,10 +98,42 @@ impl DuplicateRows {
         let to = duplicates.partition_point(|duplicate| duplicate.row() < end);
         &duplicates[from..to]
     }
+
+    /// How many of them are in the batch's inputs.
+    pub(super) fn count(&self, work: &Work<'_>) -> Result<u64, Failure> {
+        Ok(work.batch()?.inputs.iter().map(|input| self.count_in(work, input)).sum())
+    }
+
+    /// The batch's inputs without the row groups that have none of them.
+    pub(super) fn inputs(&self, work: &Work<'_>) -> Result<Vec<BatchInput>, Failure> {
+        let mut inputs = Vec::new();
+        for input in work.batch()?.inputs.iter().filter(|input| self.count_in(work, input) > 0) {
+            let all = work.plan().source.files.get(input.file as usize).map_or(0, |file| file.row_groups.len());
+            let (first, count) = input.row_groups.unwrap_or((0, all as u32));
+            let part = |first, count| BatchInput { row_groups: Some((first, count)), ..*input };
+            let wanted: Vec<u32> =
+                (first..first + count).filter(|group| self.count_in(work, &part(*group, 1)) > 0).collect();
+            if wanted.len() == count as usize {
+                inputs.push(*input);
+            } else {
+                inputs.extend(wanted.chunk_by(|one, next| one + 1 == *next).map(|run| part(run[0], run.len() as u32)));
+            }
+        }
+        Ok(inputs)
+    }
+
+    fn count_in(&self, work: &Work<'_>, input: &BatchInput) -> u64 {
+        let rows = rows_of(work, input);
+        self.of(input.file, rows.start, rows.end).len() as u64
+    }
 }
 
 /// Shows the duplicates that the batch was given: its own after a shuffle, and otherwise those of nearby rows too.
-fn each_loser(work: &Work<'_>, mut take: impl FnMut(Loser) -> Result<(), Failure>) -> Result<(), Failure> {
+fn each_loser(
+    work: &Work<'_>,
+    is_list: fn(StagedKind) -> bool,
+    mut take: impl FnMut(Loser) -> Result<(), Failure>,
+) -> Result<(), Failure> {
     let prior = &work.request.prior;
     // The plan that is derived for an upsert's target does not say what its batch reads.
     if work.batch()?.reads.is_some() || prior.iter().any(|file| file.kind == StagedKind::Sections) {
@@ -106,7 +147,7 @@ fn each_loser(work: &Work<'_>, mut take: impl FnMut(Loser) -> Result<(), Failure
             inputs.iter().filter(|input| bounds.files.contains(&input.file)).map(|input| rows_of(work, input));
         own.any(|rows| rows.start <= *bounds.rows.end() && *bounds.rows.start() < rows.end)
     };
-    for staged in prior.iter().filter(|file| matches!(file.kind, StagedKind::Losers { .. })) {
+    for staged in prior.iter().filter(|file| is_list(file.kind)) {
         scratch::read_groups(work, staged, &scratch::duplicates_schema(), is_wanted, |batch| {
             let files = batch.column(0).as_primitive::<UInt32Type>().values();
             let rows = batch.column(1).as_primitive::<UInt64Type>().values();

@@ -6,7 +6,7 @@
 //! different ones share a hash with a chance of about 10^-21. How many rows were compared in which way is
 //! part of the evidence. Two unequal rows with one hash, should they ever be met, stop the batch: no row is dropped for them.
 //!
-//! A partition with more rows than the set may hold is read twice: the first pass finds the repeated rows through a temporary file.
+//! A partition with more rows than the set can hold is read twice: the first pass finds the repeated rows through a temporary file.
 
 use std::hint::black_box;
 
@@ -25,11 +25,19 @@ use crate::batch::work::Work;
 
 /// Part of a batch's memory that held rows may take.
 const HELD_SHARE: usize = 2;
+/// Part of it that the set leaves to the rows that are being written.
+const WRITING_SHARE: usize = 4;
 /// Most bytes of held rows, whatever memory there is.
 const MAX_HELD_BYTES: usize = 32 << 20;
 /// Rows whose places in the set are fetched before any of them is entered: the set is larger than a processor's cache, and
 /// fetches that do not wait for each other overlap.
 const FETCHED_TOGETHER: usize = 64;
+
+/// The memory of a set that is made for so many rows and never grows: their hashes, and a table with a power of two of slots.
+fn reserved_bytes(rows: usize) -> usize {
+    let slots = rows.saturating_add(rows / 7).checked_next_power_of_two().unwrap_or(usize::MAX);
+    rows.saturating_mul(size_of::<u128>()).saturating_add(slots.saturating_mul(size_of::<u32>() + 1))
+}
 
 /// Finds repeated rows of one partition after the other.
 #[derive(Debug)]
@@ -53,7 +61,9 @@ pub(crate) struct Duplicates {
     by_hash_alone: u64,
     kept: u64,
     distinct: u64,
+    /// The most hashes of a set that grows, and the most memory of one whose size is known at once.
     most_hashes: usize,
+    most_reserved_bytes: usize,
     threads: usize,
     /// Rows that the partition's footers promise, and rows of it that have passed.
     promised_rows: usize,
@@ -101,6 +111,7 @@ impl FirstPass {
 impl Duplicates {
     /// Duplicates by `rule`; `comparer` is over all columns of the source.
     pub(crate) fn new(work: &Work<'_>, rule: &str, comparer: RowComparer) -> Self {
+        let held_most = (work.memory() / HELD_SHARE).min(MAX_HELD_BYTES);
         Self {
             rule: rule.to_owned(),
             hashes: Vec::new(),
@@ -108,7 +119,7 @@ impl Duplicates {
             held: Vec::new(),
             held_from: Vec::new(),
             held_bytes: 0,
-            held_most: (work.memory() / HELD_SHARE).min(MAX_HELD_BYTES),
+            held_most,
             repeated: Vec::new(),
             comparer,
             compared: 0,
@@ -116,6 +127,7 @@ impl Duplicates {
             kept: 0,
             distinct: 0,
             most_hashes: hashes_in_memory(work),
+            most_reserved_bytes: (work.memory() - work.memory() / WRITING_SHARE).saturating_sub(held_most),
             threads: work.threads,
             promised_rows: 0,
             passed_rows: 0,
@@ -128,8 +140,8 @@ impl Duplicates {
         self.end_partition()?;
         // A hint: footers may lie, and memory is not taken for what is not there.
         self.promised_rows = usize::try_from(rows).unwrap_or(usize::MAX);
-        if self.promised_rows <= self.most_hashes {
-            self.hashes.reserve(self.promised_rows);
+        if reserved_bytes(self.promised_rows) <= self.most_reserved_bytes {
+            self.hashes.reserve_exact(self.promised_rows);
             self.places.reserve(self.promised_rows, |_| 0);
         }
         Ok(())
@@ -137,7 +149,8 @@ impl Duplicates {
 
     /// A first pass over the whole partition, if the set has no room for `rows` more. It ends with [`Self::begin_second_pass`].
     pub(crate) fn first_pass(&self, rows: usize) -> Result<Option<FirstPass>, Failure> {
-        if self.second_pass.is_some() || self.promised_rows.max(self.hashes.len() + rows) <= self.most_hashes {
+        let room = self.most_hashes.max(self.hashes.capacity());
+        if self.second_pass.is_some() || self.promised_rows.max(self.hashes.len() + rows) <= room {
             return Ok(None);
         }
         Ok(Some(FirstPass { hashes: SpilledHashes::new(self.threads)?, rows: 0, from: self.passed_rows, digest: 0 }))
@@ -163,10 +176,10 @@ impl Duplicates {
             self.distinct += kept.distinct()?;
         }
         self.kept += self.hashes.len() as u64;
-        self.distinct += distinct(&self.hashes);
+        // The count takes the table's memory.
+        self.places = HashTable::new();
+        self.distinct += distinct(&std::mem::take(&mut self.hashes));
         self.passed_rows = 0;
-        self.hashes.clear();
-        self.places.clear();
         self.held.clear();
         self.held_from.clear();
         self.held_bytes = 0;

@@ -13,6 +13,8 @@ use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
 use skein_model::plan::{OrderBy, Plan, Rule};
 
+use super::ties::ChoosingPass;
+
 /// Bytes of a hash; in files the highest byte comes first.
 pub(crate) const HASH_BYTES: usize = 16;
 
@@ -66,13 +68,12 @@ impl<'a> KeyColumns<'a> {
     }
 
     /// The columns of identities.
-    pub(crate) fn schema(&self) -> SchemaRef {
+    pub(crate) fn schema(&self, pass: ChoosingPass) -> SchemaRef {
         let hash = || DataType::FixedSizeBinary(HASH_BYTES as i32);
-        let mut fields = vec![
-            Field::new("row128", hash(), false),
-            Field::new("file", DataType::UInt32, false),
-            Field::new("row", DataType::UInt64, false),
-        ];
+        let mut fields = vec![Field::new("file", DataType::UInt32, false), Field::new("row", DataType::UInt64, false)];
+        if pass != ChoosingPass::Keys {
+            fields.insert(0, Field::new("row128", hash(), false));
+        }
         if self.key.is_some() {
             fields.push(Field::new("key", hash(), false));
             fields.push(Field::new("order", DataType::Binary, false));
@@ -94,6 +95,7 @@ pub(crate) struct Identity<'a> {
     /// The row's own hash, if whole rows are compared.
     pub(crate) key: u128,
     pub(crate) order: &'a [u8],
+    /// 0 in the pass over keys.
     pub(crate) row128: u128,
     pub(crate) file: u32,
     pub(crate) row: u64,
@@ -131,8 +133,10 @@ impl Identities {
 
     /// Adds a row; `key` with its order is there if the question has a key.
     #[inline]
-    pub(crate) fn push(&mut self, row128: u128, file: u32, row: u64, key: Option<(u128, &[u8])>) {
-        self.row128.extend_from_slice(&row128.to_be_bytes());
+    pub(crate) fn push(&mut self, row128: Option<u128>, file: u32, row: u64, key: Option<(u128, &[u8])>) {
+        if let Some(row128) = row128 {
+            self.row128.extend_from_slice(&row128.to_be_bytes());
+        }
         self.file.push(file);
         self.row.push(row);
         if let Some((key, order)) = key {
@@ -156,11 +160,11 @@ impl Identities {
         };
         let all = std::mem::replace(self, room);
         let hashes = |bytes: Vec<u8>| FixedSizeBinaryArray::try_new(HASH_BYTES as i32, Buffer::from_vec(bytes), None);
-        let mut columns: Vec<ArrayRef> = vec![
-            Arc::new(hashes(all.row128)?),
-            Arc::new(UInt32Array::from(all.file)),
-            Arc::new(UInt64Array::from(all.row)),
-        ];
+        let mut columns: Vec<ArrayRef> =
+            vec![Arc::new(UInt32Array::from(all.file)), Arc::new(UInt64Array::from(all.row))];
+        if !all.row128.is_empty() {
+            columns.insert(0, Arc::new(hashes(all.row128)?));
+        }
         if schema.fields().len() > columns.len() {
             let lengths = all.order_ends.iter().scan(0, |before, end| Some(end - std::mem::replace(before, *end)));
             let offsets = OffsetBuffer::<i32>::from_lengths(lengths);

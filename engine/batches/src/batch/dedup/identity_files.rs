@@ -7,6 +7,7 @@ use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use super::identity::{Identities, Identity, KeyColumns, range_of};
 use super::scratch::ScratchWriter;
 use super::shuffle::SectionWriter;
+use super::ties::ChoosingPass;
 use crate::batch::work::Work;
 
 /// Most bytes of waiting identities, whatever memory there is.
@@ -25,7 +26,7 @@ impl IdentityFiles {
     pub(super) fn new(work: &Work<'_>, ranges: u32) -> Result<Self, Failure> {
         let Some(sends) = work.batch()?.sends else {
             let ranges = (0..ranges.max(1)).map(|_| (Identities::default(), None)).collect();
-            return Ok(Self::ByRange { schema: KeyColumns::of(work.plan())?.schema(), ranges });
+            return Ok(Self::ByRange { schema: KeyColumns::of(work.plan())?.schema(ChoosingPass::of(work)), ranges });
         };
         let writer = sends.writer.ok_or_else(|| internal("identifying rows", "the plan names no writing batch"))?;
         Ok(Self::Shuffled { sections: Box::new(SectionWriter::of_sender(work, sends)?), ranges, writer })
@@ -35,12 +36,12 @@ impl IdentityFiles {
     #[inline]
     pub(super) fn add(
         &mut self,
-        row128: u128,
+        row128: Option<u128>,
         file: u32,
         row: u64,
         keyed: Option<(u128, &[u8])>,
     ) -> Result<(), Failure> {
-        let (key, order) = keyed.unwrap_or((row128, &[]));
+        let (key, order) = keyed.unwrap_or((row128.unwrap_or(0), &[]));
         match self {
             Self::ByRange { ranges, .. } => {
                 let range = range_of(key, u32::try_from(ranges.len()).expect("made from a u32"));
@@ -48,7 +49,7 @@ impl IdentityFiles {
                 Ok(())
             }
             Self::Shuffled { sections, ranges, writer } => {
-                let identity = Identity { key, order, row128, file, row, writer: *writer };
+                let identity = Identity { key, order, row128: row128.unwrap_or(0), file, row, writer: *writer };
                 sections.send(range_of(key, *ranges), |content| identity.encode(content))
             }
         }

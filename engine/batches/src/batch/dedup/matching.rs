@@ -16,6 +16,7 @@ use super::identity::{Identity, KeyColumns};
 use super::identity_files::IdentityFiles;
 use super::scratch;
 use super::shuffle::{Section, incomplete, malformed};
+use super::ties::ChoosingPass;
 use crate::batch::failures::OrRefused;
 use crate::batch::input::{Place, Sources};
 use crate::batch::work::Work;
@@ -77,7 +78,7 @@ pub(crate) fn identify_matches(work: &Work<'_>, ranges: u32) -> Result<BatchResu
 
 /// Gives the source's keys to `take`, as many ranges at a time as fit into memory.
 fn keys_by_range(work: &Work<'_>, mut take: impl FnMut(KeySet) -> Result<(), Failure>) -> Result<(), Failure> {
-    let schema = KeyColumns::of(work.plan())?.schema();
+    let schema = KeyColumns::of(work.plan())?.schema(ChoosingPass::Only);
     let mut by_range: BTreeMap<u32, Vec<&StagedFile>> = BTreeMap::new();
     for file in work.request.prior.iter() {
         if let StagedKind::Identities { range } = file.kind {

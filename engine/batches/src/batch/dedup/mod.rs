@@ -2,6 +2,7 @@
 //!
 //! `exact` does it within one batch, with `spill` for large partitions. Where duplicates may lie in different batches, two stages come before the writing:
 //! `identify` writes the key of each row, `resolve` chooses the rows to drop, and `duplicate_rows` reads that choice.
+//! A plan may have both stages twice, to decode fewer columns (`ties`).
 //! In a small plan they pass Parquet files (`scratch`), and in a large one the files of a `shuffle`.
 
 mod distinct;
@@ -16,3 +17,4 @@ pub(crate) mod resolve;
 mod scratch;
 pub(crate) mod shuffle;
 pub(crate) mod spill;
+mod ties;

@@ -25,7 +25,7 @@ const BLOCK_BYTES: usize = BLOCK_HASHES * ENTRY_BYTES;
 const FIRST_SET_HASHES: usize = 1 << 15;
 /// Bytes of a batch's memory for each hash that stays in it: a hash takes up to 48 while its set grows.
 const MEMORY_PER_HASH: usize = 128;
-/// A larger set is slower than the file, because it misses the processor's caches.
+/// A larger set that grows is slower than the file, because it misses the processor's caches.
 const MAX_HASHES_IN_MEMORY: usize = 900_000;
 
 /// How many hashes of one partition a batch keeps in memory.

@@ -9,5 +9,6 @@ mod packing;
 mod partitions;
 mod rules;
 mod strict;
+mod ties;
 mod values;
 mod witness;

@@ -10,7 +10,7 @@ use skein_engine_rows::checksum::RowHasher;
 use skein_model::pages::Granularity;
 use skein_model::random::Random;
 
-use crate::batch::fixture::{MEMORY, Warehouse, hashes, rows_of, spread, staged, table};
+use crate::batch::fixture::{MEMORY, Warehouse, hashes, rows_of, spread, staged, table, with_tie_pass};
 
 /// Different tables that are tried; each with all rules.
 const TABLES: u64 = 12;
@@ -142,6 +142,12 @@ fn random_tables_come_out_as_the_model_says() {
                         tries.push((spread(staged.clone(), &sizes), if seed == 1 { LITTLE_MEMORY } else { MEMORY }));
                     }
                     tries.push((staged, MEMORY));
+                }
+                if clean == [KEEP] {
+                    let unshuffled = tries.iter().filter(|(plan, _)| plan.stages[0].batches[0].sends.is_none());
+                    let in_two_passes: Vec<_> =
+                        unshuffled.map(|(plan, memory)| (with_tie_pass(plan.clone()), *memory)).collect();
+                    tries.extend(in_two_passes);
                 }
                 for (plan, memory) in tries {
                     let stages = plan.stages.len();

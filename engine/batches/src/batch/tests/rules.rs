@@ -111,6 +111,16 @@ fn a_partition_too_large_for_memory_keeps_the_same_rows_whether_its_size_is_know
 }
 
 #[test]
+fn a_partition_of_a_known_size_is_read_once_if_its_set_fits() {
+    let warehouse = Warehouse { batch_rows: 4096, memory_bytes: 128 * 7000, ..Warehouse::new() };
+    let n = Int64Array::from_iter_values((0..8_000).map(|n| n % 7_900));
+    warehouse.add("a", &table(vec![("n", Arc::new(n) as ArrayRef)]));
+    let ran = warehouse.run(warehouse.plan("  clean: [{ dropDuplicates: exact }]"));
+    let checks: Vec<&str> = ran.results[0].evidence.rules.iter().map(|rule| rule.checked.as_str()).collect();
+    assert!(checks.iter().any(|checked| checked.contains("100 compared value by value")), "{checks:?}");
+}
+
+#[test]
 fn nan_equals_nan_and_minus_zero_is_no_zero() {
     let warehouse = Warehouse::new();
     let other_nan = f64::from_bits(0x7FF8_0000_0000_0001);

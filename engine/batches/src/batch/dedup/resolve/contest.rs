@@ -1,5 +1,6 @@
 //! Finds the duplicates among identities that fit into memory. Each row meets the best earlier row of its key, and one of them loses.
 
+use std::cmp::Ordering;
 use std::hint::black_box;
 use std::ops::Range;
 
@@ -8,7 +9,7 @@ use hashbrown::hash_table::Entry;
 use twox_hash::XxHash3_128;
 
 use super::Keys;
-use super::files::FoundDuplicates;
+use super::files::{FoundDuplicates, TIED};
 use crate::batch::dedup::distinct::distinct;
 use crate::batch::dedup::identity::{Identity, KeyColumns, Loser};
 
@@ -50,12 +51,16 @@ struct Leaders {
     /// Positions in `all`.
     table: HashTable<u32>,
     orders: Vec<u8>,
+    /// Present if ties stay open: the positions of each row that had the order of its leader, and of that leader.
+    /// Such a row is no leader, so it uses the memory that was counted for one.
+    ties: Option<Vec<(u32, u32)>>,
 }
 
 impl Leaders {
-    fn new(rule: usize, rows: usize) -> Self {
+    fn new(rule: usize, rows: usize, leaves_ties: bool) -> Self {
         let rule = u32::try_from(rule).expect("a plan has few rules");
-        Self { rule, all: Vec::with_capacity(rows), table: HashTable::with_capacity(rows), orders: Vec::new() }
+        let ties = leaves_ties.then(Vec::new);
+        Self { rule, all: Vec::with_capacity(rows), table: HashTable::with_capacity(rows), orders: Vec::new(), ties }
     }
 
     /// Enters the last of `rows`. Returns the position of the row that loses, unless the key is new.
@@ -72,6 +77,10 @@ impl Leaders {
         };
         let leader = &mut self.all[known];
         let ranking = order.cmp(&self.orders[leader.order()]).then_with(|| {
+            if let Some(ties) = &mut self.ties {
+                ties.push((position, leader.position));
+                return Ordering::Equal;
+            }
             let (_, other) = rows[leader.position as usize];
             (row128, file, row).cmp(&(leader.row128, other.file, other.row))
         });
@@ -131,12 +140,12 @@ impl Contest {
     }
 
     /// A contest of about `rows` rows.
-    pub(super) fn new(question: &KeyColumns<'_>, rows: usize) -> Self {
+    pub(super) fn new(question: &KeyColumns<'_>, rows: usize, leaves_ties: bool) -> Self {
         let rule = question.keyed.or(question.exact).expect("a question has a rule");
         Self {
             rows: Vec::with_capacity(rows),
-            by_key: Leaders::new(rule, rows),
-            by_row: earlier_rule(question).map(|rule| Leaders::new(rule, rows)),
+            by_key: Leaders::new(rule, rows, leaves_ties),
+            by_row: earlier_rule(question).map(|rule| Leaders::new(rule, rows, false)),
             keys: Vec::with_capacity(rows),
             waiting: Vec::with_capacity(FETCHED_TOGETHER),
             row_bytes: Self::row_bytes(question),
@@ -208,8 +217,17 @@ impl Contest {
         keys.extend(winners.map(|leader| leader.key));
         counts.winners = keys.len();
         counts.winning_keys = distinct(&keys);
+        counts.duplicates = rows.iter().filter(|(_, row)| row.rule != NO_RULE).count();
+        for (row, leader) in by_key.ties.unwrap_or_default() {
+            let rule = &mut rows[leader as usize].1.rule;
+            // A tie does not matter if a later row has beaten both.
+            if *rule != by_key.rule {
+                counts.tied_winners += usize::from(*rule == NO_RULE);
+                *rule = TIED;
+                rows[row as usize].1.rule = TIED;
+            }
+        }
         rows.retain(|(_, row)| row.rule != NO_RULE);
-        counts.duplicates = rows.len();
         (counts, FoundDuplicates(rows))
     }
 }
@@ -230,7 +248,7 @@ mod tests {
             let (keyed, exact) =
                 random.pick(&[(Some(1), None), (Some(1), Some(0)), (Some(1), Some(2)), (None, Some(0))]);
             let question = KeyColumns { key: Some(&[]), order: &[], keyed, exact, is_upsert: false };
-            let mut contest = Contest::new(&question, random.place(50));
+            let mut contest = Contest::new(&question, random.place(50), false);
             let mut sorted = Vec::new();
             let keys = 1 + random.below(40);
             for row in 0..random.below(200) {

@@ -10,6 +10,7 @@ use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use crate::batch::dedup::identity::{HASH_BYTES, Identity, KeyColumns, Loser};
 use crate::batch::dedup::scratch::{self, ScratchWriter};
 use crate::batch::dedup::shuffle::{Section, SectionWriter, malformed};
+use crate::batch::dedup::ties::ChoosingPass;
 use crate::batch::work::Work;
 
 /// Duplicates in a row group. A writing batch skips the groups that have none of its rows.
@@ -27,7 +28,7 @@ impl<'a> RangeInput<'a> {
             return Section::of_receiver(work, range).map(Self::Shuffled);
         }
         let files = work.request.prior.iter().filter(|file| file.kind == StagedKind::Identities { range }).collect();
-        Ok(Self::Files { work, files, schema: KeyColumns::of(work.plan())?.schema() })
+        Ok(Self::Files { work, files, schema: KeyColumns::of(work.plan())?.schema(ChoosingPass::of(work)) })
     }
 
     pub(super) fn rows(&self) -> u64 {
@@ -64,12 +65,13 @@ fn scan_batch(
     batch: &RecordBatch,
     mut take: impl FnMut(Identity<'_>) -> Result<bool, Failure>,
 ) -> Result<bool, Failure> {
-    let hashes = hashes_of(batch.column(0));
-    let files = batch.column(1).as_primitive::<UInt32Type>().values();
-    let rows = batch.column(2).as_primitive::<UInt64Type>().values();
-    let keyed = (batch.num_columns() > 3).then(|| (hashes_of(batch.column(3)), batch.column(4).as_binary::<i32>()));
+    let hashes = batch.column_by_name("row128").map(hashes_of);
+    let columns = &batch.columns()[usize::from(hashes.is_some())..];
+    let files = columns[0].as_primitive::<UInt32Type>().values();
+    let rows = columns[1].as_primitive::<UInt64Type>().values();
+    let keyed = (columns.len() > 2).then(|| (hashes_of(&columns[2]), columns[3].as_binary::<i32>()));
     for at in 0..batch.num_rows() {
-        let row128 = u128::from_be_bytes(hashes[at]);
+        let row128 = hashes.map_or(0, |hashes| u128::from_be_bytes(hashes[at]));
         let (key, order) =
             keyed.map_or((row128, &[][..]), |(keys, orders)| (u128::from_be_bytes(keys[at]), orders.value(at)));
         if !take(Identity { key, order, row128, file: files[at], row: rows[at], writer: 0 })? {
@@ -83,6 +85,9 @@ fn hashes_of(column: &ArrayRef) -> &[[u8; HASH_BYTES]] {
     column.as_fixed_size_binary().value_data().as_chunks().0
 }
 
+/// In place of a rule, marks a row that the pass over keys leaves in a tie.
+pub(super) const TIED: u32 = u32::MAX - 1;
+
 /// Duplicate rows, each with the batch that would write it.
 #[derive(Default)]
 pub(super) struct FoundDuplicates(pub(super) Vec<(u32, Loser)>);
@@ -92,6 +97,15 @@ impl FoundDuplicates {
         self.0.push((writer, Loser { file, row, rule: u32::try_from(rule).expect("a plan has few rules") }));
     }
 
+    /// Removes the [`TIED`] rows, and returns them as rows of the `rule` that will choose among them.
+    pub(super) fn take_tied(&mut self, rule: usize) -> Self {
+        let mut tied = Self::default();
+        for (writer, loser) in self.0.extract_if(.., |(_, loser)| loser.rule == TIED) {
+            tied.push(writer, loser.file, loser.row, rule);
+        }
+        tied
+    }
+
     pub(super) fn len(&self) -> usize {
         self.0.len()
     }
@@ -99,15 +113,18 @@ impl FoundDuplicates {
 
 /// The file of duplicate rows.
 pub(super) enum DuplicatesFile {
-    /// It is begun with the first duplicate.
-    Plain(Option<Box<ScratchWriter>>),
+    /// It is begun with the first duplicate, as the batch's file of this `number`.
+    Plain {
+        number: u32,
+        file: Option<Box<ScratchWriter>>,
+    },
     Shuffled(Box<SectionWriter>),
 }
 
 impl DuplicatesFile {
     pub(super) fn new(work: &Work<'_>) -> Result<Self, Failure> {
         Ok(match work.batch()?.sends {
-            None => Self::Plain(None),
+            None => Self::Plain { number: 0, file: None },
             Some(sends) => Self::Shuffled(Box::new(SectionWriter::of_sender(work, sends)?)),
         })
     }
@@ -124,8 +141,8 @@ impl DuplicatesFile {
             Self::Shuffled(sections) => {
                 return losers.iter().try_for_each(|(writer, loser)| sections.send(*writer, |out| loser.encode(out)));
             }
-            Self::Plain(Some(file)) => file,
-            Self::Plain(none) => none.insert(Box::new(ScratchWriter::new(work, 0, &schema)?)),
+            Self::Plain { file: Some(file), .. } => file,
+            Self::Plain { number, file } => file.insert(Box::new(ScratchWriter::new(work, *number, &schema)?)),
         };
         for losers in losers.chunks(GROUP_ROWS) {
             let columns: Vec<ArrayRef> = vec![
@@ -139,9 +156,9 @@ impl DuplicatesFile {
         Ok(())
     }
 
-    pub(super) fn finish(self, work: &Work<'_>, range: u32) -> Result<Option<StagedFile>, Failure> {
+    pub(super) fn finish(self, work: &Work<'_>, kind: StagedKind) -> Result<Option<StagedFile>, Failure> {
         match self {
-            Self::Plain(file) => file.map(|file| file.finish(work, StagedKind::Losers { range })).transpose(),
+            Self::Plain { file, .. } => file.map(|file| file.finish(work, kind)).transpose(),
             Self::Shuffled(sections) => Ok(Some(sections.finish(work)?.0)),
         }
     }

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
 
-use super::{FoundDuplicates, Identity, Keys, Outcome, Part, Range};
+use super::{FoundDuplicates, Identity, Keys, Outcome, Part, Range, TIED};
 
 /// Memory that the first of equal rows takes in its table, bytes.
 const FIRST_BYTES: usize = 80;
@@ -69,19 +69,25 @@ pub(super) fn resolve(range: &Range<'_>, part: Part, outcome: &mut Outcome) -> R
             }
             let repeats = exact.filter(|_| firsts.get(&identity.row128) != Some(&(identity.file, identity.row)));
             let wins = best.get(&identity.key).is_some_and(|best| best.is(&identity));
-            match repeats.or(range.question.keyed.filter(|_| !wins)) {
-                Some(rule) => losing.push(identity.writer, identity.file, identity.row, rule),
+            let mut rule = repeats.or(range.question.keyed.filter(|_| !wins));
+            match rule {
+                Some(_) => found.duplicates += 1,
                 None => winners.push(identity.key),
             }
+            if range.leaves_ties && best.get(&identity.key).is_some_and(|best| best.order == identity.order) {
+                found.tied_winners += usize::from(wins);
+                rule = Some(TIED as usize);
+            }
+            if let Some(rule) = rule {
+                losing.push(identity.writer, identity.file, identity.row, rule);
+            }
             if losing.len() == LOSERS_AT_ONCE {
-                found.duplicates += losing.len();
-                outcome.duplicates.write(range.work, std::mem::take(&mut losing))?;
+                outcome.write(range, std::mem::take(&mut losing))?;
             }
             Ok(())
         })?;
     }
-    found.duplicates += losing.len();
-    outcome.duplicates.write(range.work, losing)?;
+    outcome.write(range, losing)?;
     found.winners = winners.len();
     found.winning_keys = super::distinct(&winners);
     outcome.keys.add(&found);

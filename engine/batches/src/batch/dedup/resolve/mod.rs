@@ -7,16 +7,17 @@
 //! that no adversary made, two different ones share a hash with a chance of about 10^-21.
 
 use skein_engine_storage::failure::internal;
-use skein_model::data_plane::{BatchResult, Failure};
+use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_model::evidence::RuleCheck;
 use skein_model::problem::{Code, Problem};
 
 use super::distinct::distinct;
 use super::identity::{Identity, KeyColumns};
 use super::matching::{KEY_BYTES, KeySet};
+use super::ties::{self, ChoosingPass};
 use crate::batch::work::Work;
 use contest::Contest;
-use files::{DuplicatesFile, FoundDuplicates, RangeInput};
+use files::{DuplicatesFile, FoundDuplicates, RangeInput, TIED};
 use string_order::StringOrder;
 
 mod contest;
@@ -41,8 +42,10 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let rows = if is_shuffled && !matches_keys { input.rows().min(MAX_EVEN_ROWS) } else { input.rows() };
     let row_bytes = Contest::row_bytes(&question) + if matches_keys { KEY_BYTES as usize } else { 0 };
     let string_order = StringOrder::of(work, &question)?;
-    let mut range = Range { work, question, input, string_order, source_keys: None };
-    let mut outcome = Outcome { keys: Keys::default(), duplicates: DuplicatesFile::new(work)? };
+    let leaves_ties = ChoosingPass::of(work) == ChoosingPass::Keys;
+    let mut range = Range { work, question, leaves_ties, input, string_order, source_keys: None };
+    let tied = DuplicatesFile::Plain { number: 1, file: None };
+    let mut outcome = Outcome { keys: Keys::default(), duplicates: DuplicatesFile::new(work)?, tied };
     for part in Part::all_of(rows, row_bytes, work.memory()) {
         if matches_keys {
             range.keep_source_keys(part)?;
@@ -53,15 +56,21 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
         range.resolve(part, &mut outcome)?;
     }
     let mut check = outcome.keys.check(work, &range.question);
-    let file = outcome.duplicates.finish(work, number)?;
-    check.holds &= file.as_ref().map_or(0, |file| file.rows) == outcome.keys.duplicates as u64;
-    Ok(work.scratch_result(file.into_iter().collect(), vec![check]))
+    let duplicates = outcome.duplicates.finish(work, StagedKind::Losers { range: number })?;
+    let tied = outcome.tied.finish(work, StagedKind::Identities { range: number })?;
+    let mut files: Vec<StagedFile> = duplicates.into_iter().chain(tied).collect();
+    let listed: u64 = files.iter().map(|file| file.rows).sum();
+    check.holds &= listed == (outcome.keys.duplicates + outcome.keys.tied_winners) as u64;
+    files.extend(ties::handed_on(work));
+    Ok(work.scratch_result(files, vec![check]))
 }
 
 /// The identities of a range, and what is asked about them.
 pub(crate) struct Range<'a> {
     pub(crate) work: &'a Work<'a>,
     pub(crate) question: KeyColumns<'a>,
+    /// Whether the rows that share the best order of their key are left to a later pass.
+    leaves_ties: bool,
     input: RangeInput<'a>,
     string_order: Option<StringOrder<'a>>,
     /// If present, rows with other keys are passed over: they are of an upsert's target, and stay as they are.
@@ -72,6 +81,17 @@ pub(crate) struct Range<'a> {
 pub(crate) struct Outcome {
     pub(crate) keys: Keys,
     duplicates: DuplicatesFile,
+    /// The rows whose identities the next pass completes.
+    tied: DuplicatesFile,
+}
+
+impl Outcome {
+    fn write(&mut self, range: &Range<'_>, mut listed: FoundDuplicates) -> Result<(), Failure> {
+        if let (true, Some(rule)) = (range.leaves_ties, range.question.keyed) {
+            self.tied.write(range.work, listed.take_tied(rule))?;
+        }
+        self.duplicates.write(range.work, listed)
+    }
 }
 
 /// The keys of a range whose hashes end alike: a range that does not fit into memory is looked at part by part, and each part
@@ -115,7 +135,7 @@ impl Range<'_> {
                     }
                     let (keys, losing) = contest.finish();
                     outcome.keys.add(&keys);
-                    outcome.duplicates.write(self.work, losing)?;
+                    outcome.write(self, losing)?;
                 }
                 None if part.of < MOST_PARTS => parts.extend(part.halves()),
                 None => heavy::resolve(self, part, outcome)?,
@@ -172,7 +192,7 @@ impl Range<'_> {
         let rows = usize::try_from(self.input.rows() / u64::from(part.of)).unwrap_or(usize::MAX);
         // Parts are not quite equal.
         let expected_rows = rows.saturating_add(rows / 64).min(memory / Contest::row_bytes(&self.question));
-        let mut contest = Contest::new(&self.question, expected_rows);
+        let mut contest = Contest::new(&self.question, expected_rows, self.leaves_ties);
         self.input.scan(|identity| {
             if self.has(part, identity.key) {
                 contest.add(&identity);
@@ -211,6 +231,8 @@ pub(crate) struct Keys {
     pub(crate) winning_keys: u64,
     pub(crate) winners: usize,
     pub(crate) duplicates: usize,
+    /// The winners that are listed as tied, because the next pass may choose another row of their key.
+    pub(crate) tied_winners: usize,
 }
 
 impl Keys {
@@ -221,6 +243,7 @@ impl Keys {
         self.winning_keys += part.winning_keys;
         self.winners += part.winners;
         self.duplicates += part.duplicates;
+        self.tied_winners += part.tied_winners;
     }
 
     fn check(&self, work: &Work<'_>, question: &KeyColumns<'_>) -> RuleCheck {
