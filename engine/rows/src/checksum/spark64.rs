@@ -9,14 +9,14 @@ use std::ops::Range;
 
 use arrow::array::{ArrayRef, RecordBatch};
 use arrow::buffer::NullBuffer;
-use arrow::datatypes::{ArrowNativeType, Schema};
+use arrow::datatypes::Schema;
 use multiversion::multiversion;
 use skein_model::evidence::SparkSum;
 
 use super::error::ChecksumError;
 use super::selection::Selection;
 use super::spark_order::{entries_in_order, sort_entries};
-use super::values::{Bytes, Data, Store, Values, spans, touch};
+use super::values::{Bytes, Data, Store, Values, spans};
 use super::xxh64::{self, STRINGS_AT_ONCE};
 
 /// The seed that Spark's `xxhash64` begins with.
@@ -30,8 +30,8 @@ const MIN_PICKS: usize = 16;
 /// So are maps with more entries, whose order would take much memory.
 const MAX_SORTED_ENTRIES: usize = 64;
 
-/// More bytes of strings than this would not stay in the second-level cache.
-const MAX_PREFETCHED_BYTES: usize = 256 << 10;
+/// Rows whose nested values are hashed together.
+const PICKS_AT_ONCE: usize = 1024;
 
 /// Computes `spark64` over some columns of batches of one schema.
 #[derive(Debug, Clone)]
@@ -169,22 +169,22 @@ impl Values {
                 chain_all(unscaled, nulls, hashes, small_decimal);
             }
             Data::Decimal { unscaled, .. } => chain_all(unscaled, nulls, hashes, large_decimal),
-            Data::Bytes(bytes) if padded => chain_bytes(nulls, hashes, |rows| {
-                rows.map(|row| if self.is_null(row) { &[] } else { trimmed(bytes.get(row)) })
+            Data::Bytes(bytes) if padded => chain_bytes(bytes.data(), nulls, hashes, |first| {
+                (first..).map(|row| {
+                    let length = if self.is_null(row) { 0 } else { trimmed(bytes.get(row)).len() };
+                    let start = bytes.range(row).start;
+                    start..start + length
+                })
             }),
-            Data::Bytes(Bytes { store: Store::Small { offsets, data }, .. }) => chain_bytes(nulls, hashes, |rows| {
-                let data: &[u8] = data;
-                // The strings are hashed out of order, so the processor cannot fetch them ahead.
-                let block = &data[offsets[rows.start].as_usize()..offsets[rows.end].as_usize()];
-                touch(&block[..block.len().min(MAX_PREFETCHED_BYTES)]);
-                spans(offsets, rows.start).map(move |(from, to)| &data[from..to])
-            }),
+            Data::Bytes(Bytes { store: Store::Small { offsets, data }, .. }) => {
+                chain_bytes(data, nulls, hashes, |first| spans(offsets, first).map(|(from, to)| from..to));
+            }
             Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) => {
                 if let Some((from, to)) = keyed.only_span().filter(|_| nulls.is_none()) {
                     return xxh64::chain_constant(&keyed.data[from..to], hashes);
                 }
                 self.prefetch();
-                chain_bytes(nulls, hashes, |rows| rows.map(keyed.strings()));
+                chain_bytes(&keyed.data, nulls, hashes, |first| keyed.spans(first).map(|(from, to)| from..to));
             }
             Data::Struct(fields) if nulls.is_none() => fields.iter().for_each(|field| field.chain(hashes, false)),
             Data::Null | Data::Bool(_) | Data::Bytes(_) | Data::List { .. } | Data::Map { .. } | Data::Struct(_) => {
@@ -195,8 +195,8 @@ impl Values {
 
     fn chain_by_picks(&self, hashes: &mut [u64]) {
         self.prefetch();
-        for first in (0..hashes.len()).step_by(STRINGS_AT_ONCE) {
-            let count = STRINGS_AT_ONCE.min(hashes.len() - first);
+        for first in (0..hashes.len()).step_by(PICKS_AT_ONCE) {
+            let count = PICKS_AT_ONCE.min(hashes.len() - first);
             let pick = |i: usize| Pick { row: first + i, value: first + i };
             let picks: Vec<Pick> = match &self.nulls {
                 Some(nulls) => nulls.inner().slice(first, count).set_indices().map(pick).collect(),
@@ -206,7 +206,7 @@ impl Values {
         }
     }
 
-    /// Hashes at most [`STRINGS_AT_ONCE`] values, which belong to different rows.
+    /// Hashes values that belong to different rows.
     fn chain_picks(&self, picks: &[Pick], hashes: &mut [u64]) {
         fn each(picks: &[Pick], hashes: &mut [u64], next: impl Fn(usize, u64) -> u64) {
             for pick in picks {
@@ -231,13 +231,10 @@ impl Values {
             Data::Float32(values) => each(picks, hashes, |i, seed| float(values[i], seed)),
             Data::Float64(values) => each(picks, hashes, |i, seed| double(values[i], seed)),
             Data::Bytes(bytes) => {
-                let values = picks.iter().map(|pick| pick.value);
-                let strings: Vec<&[u8]> = match &bytes.store {
-                    Store::Keyed(keyed) => values.map(keyed.strings()).collect(),
-                    _ => values.map(|i| bytes.get(i)).collect(),
-                };
                 let mut picked = Vec::from_iter(picks.iter().map(|pick| hashes[pick.row]));
-                xxh64::chain_strings(&strings, &mut picked);
+                chain_bytes(bytes.data(), None, &mut picked, |first| {
+                    picks[first..].iter().map(|pick| bytes.range(pick.value))
+                });
                 picks.iter().zip(picked).for_each(|(pick, hash)| hashes[pick.row] = hash);
             }
             Data::Struct(fields) => fields.iter().for_each(|field| field.chain_picks(picks, hashes)),
@@ -308,8 +305,8 @@ impl Values {
     }
 }
 
-/// With AVX2, four rows are multiplied at once. So nulls are hashed too, and their rows are put back afterwards.
-#[multiversion(targets("x86_64+avx2+bmi2"))]
+/// In vectors, several rows are multiplied at once. So nulls are hashed too, and their rows are put back afterwards.
+#[multiversion(targets("x86_64+avx512dq+avx512vl+bmi2", "x86_64+avx2+bmi2"))]
 fn chain_all<T: Copy, F: Fn(T, u64) -> u64>(values: &[T], nulls: Option<&NullBuffer>, hashes: &mut [u64], next: F) {
     let kept = hashes_of_nulls(nulls, hashes);
     let values = &values[..hashes.len()];
@@ -326,19 +323,16 @@ fn hashes_of_nulls(nulls: Option<&NullBuffer>, hashes: &[u64]) -> Vec<(usize, u6
     kept
 }
 
-/// Hashes a string into each row that is not null. `strings_of` gives those of some rows, and may give more.
-fn chain_bytes<'a, I: Iterator<Item = &'a [u8]>>(
+/// Hashes a string into each row that is not null. `strings_from` gives their ranges in `data`, from some row on.
+fn chain_bytes<I: Iterator<Item = Range<usize>>>(
+    data: &[u8],
     nulls: Option<&NullBuffer>,
     hashes: &mut [u64],
-    strings_of: impl Fn(Range<usize>) -> I,
+    strings_from: impl Fn(usize) -> I,
 ) {
     let kept = hashes_of_nulls(nulls, hashes);
-    let mut strings = Vec::new();
     for (block, hashes) in hashes.chunks_mut(STRINGS_AT_ONCE).enumerate() {
-        let first = block * STRINGS_AT_ONCE;
-        strings.clear();
-        strings.extend(strings_of(first..first + hashes.len()).take(hashes.len()));
-        xxh64::chain_strings(&strings, hashes);
+        xxh64::chain_strings(data, strings_from(block * STRINGS_AT_ONCE), hashes);
     }
     kept.into_iter().for_each(|(row, hash)| hashes[row] = hash);
 }

@@ -95,18 +95,6 @@ impl Keyed {
         let offsets: &[i32] = &self.offsets;
         self.keys[first..].iter().map(move |key| span_of_key(offsets, *key))
     }
-
-    /// Looks up the string of a row; that of a null is any string.
-    #[inline(always)]
-    pub(super) fn strings<'a>(&'a self) -> impl Fn(usize) -> &'a [u8] + Copy {
-        let keys: &[i32] = &self.keys;
-        let offsets: &[i32] = &self.offsets;
-        let data: &[u8] = &self.data;
-        move |row| {
-            let (from, to) = span_of_key(offsets, keys[row]);
-            &data[from..to]
-        }
-    }
 }
 
 #[inline(always)]
@@ -152,10 +140,31 @@ impl Bytes {
     /// The bytes of value `i`; those of a null are unspecified.
     #[inline(always)]
     pub(super) fn get(&self, i: usize) -> &[u8] {
+        &self.data()[self.range(i)]
+    }
+
+    /// The buffer that has all values.
+    #[inline(always)]
+    pub(super) fn data(&self) -> &[u8] {
         match &self.store {
-            Store::Small { offsets, data } => &data[offsets[i].as_usize()..offsets[i + 1].as_usize()],
-            Store::Keyed(keyed) => keyed.strings()(i),
-            Store::Fixed(array) => array.value(i),
+            Store::Small { data, .. } | Store::Keyed(Keyed { data, .. }) => data,
+            Store::Fixed(array) => array.value_data(),
+        }
+    }
+
+    /// The place of value `i` in [`Self::data`].
+    #[inline(always)]
+    pub(super) fn range(&self, i: usize) -> Range<usize> {
+        match &self.store {
+            Store::Small { offsets, .. } => offsets[i].as_usize()..offsets[i + 1].as_usize(),
+            Store::Keyed(keyed) => {
+                let (from, to) = span_of_key(&keyed.offsets, keyed.keys[i]);
+                from..to
+            }
+            Store::Fixed(array) => {
+                let length = array.value_length().as_usize();
+                i * length..(i + 1) * length
+            }
         }
     }
 }
@@ -287,7 +296,7 @@ impl Values {
 }
 
 /// Reads one value of each cache line.
-pub(super) fn touch<T: Copy>(values: &[T]) {
+fn touch<T: Copy>(values: &[T]) {
     for value in values.iter().step_by(CACHE_LINE / size_of::<T>()) {
         black_box(*value);
     }

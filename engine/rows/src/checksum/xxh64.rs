@@ -1,8 +1,10 @@
 //! XXH64 as Spark applies it to single values, with the previous hash as the seed.
 //!
-//! It is written out here to be inlined: a call for each value costs more than the arithmetic.
+//! It is written out here to be inlined: a call for each value costs more than the arithmetic. The loops over rows
+//! have a version for AVX-512, which is the first extension that multiplies and rotates 64-bit numbers in vectors.
 
 use std::hint::select_unpredictable;
+use std::ops::Range;
 
 use multiversion::multiversion;
 
@@ -15,10 +17,8 @@ const PRIME_5: u64 = 0x27D4_EB2F_1656_67C5;
 /// Inputs from this length on are hashed in four lanes.
 const WINDOW: usize = 32;
 
-/// Strings that are grouped by length together.
-pub(super) const STRINGS_AT_ONCE: usize = 1024;
-/// Longer strings share the list of shorter ones that end with the same steps.
-const LENGTH_LISTS: usize = 4 * WINDOW;
+/// Strings that are hashed together. Their places and words stay in the first-level cache.
+pub(super) const STRINGS_AT_ONCE: usize = 256;
 
 /// XXH64 of the four bytes of `value`, little-endian.
 #[inline(always)]
@@ -36,12 +36,6 @@ pub(super) fn of_long(value: i64, seed: u64) -> u64 {
 
 /// XXH64 of `bytes`.
 pub(super) fn of_bytes(bytes: &[u8], seed: u64) -> u64 {
-    avalanche(absorb(bytes, seed))
-}
-
-/// All of XXH64 but its last step.
-#[inline(always)]
-fn absorb(bytes: &[u8], seed: u64) -> u64 {
     let (stripes, rest) = bytes.as_chunks();
     let hash = if stripes.is_empty() { seed.wrapping_add(PRIME_5) } else { of_stripes(stripes, seed) };
     let mut hash = hash.wrapping_add(bytes.len() as u64);
@@ -56,7 +50,7 @@ fn absorb(bytes: &[u8], seed: u64) -> u64 {
     for byte in rest {
         hash = one_byte(hash, *byte);
     }
-    hash
+    avalanche(hash)
 }
 
 #[inline(always)]
@@ -74,41 +68,88 @@ fn of_stripes(stripes: &[[u8; WINDOW]], seed: u64) -> u64 {
     lanes.iter().fold(hash, |hash, lane| (hash ^ round(0, *lane)).wrapping_mul(PRIME_1).wrapping_add(PRIME_4))
 }
 
-/// Replaces each of at most [`STRINGS_AT_ONCE`] `hashes` with the XXH64 of the string at its place, with it as the seed.
+/// Replaces each of at most [`STRINGS_AT_ONCE`] `hashes` with the XXH64 of the next of `strings`, which are ranges of `data`. The
+/// hash before is the seed.
 ///
-/// All of XXH64's branches depend on the length, and mispredicting them costs more than the arithmetic. So strings whose
-/// lengths vary are first linked into one list for each length.
-#[multiversion(targets("x86_64+avx2+bmi2"))]
-pub(super) fn chain_strings(strings: &[&[u8]], hashes: &mut [u64]) {
-    const END: u16 = u16::MAX;
-    const SAMPLE: usize = 64;
-    let strings = &strings[..hashes.len()];
-    let changes = strings.windows(2).take(SAMPLE).filter(|pair| pair[0].len() != pair[1].len()).count();
-    if changes <= SAMPLE / 4 {
-        for (hash, string) in hashes.iter_mut().zip(strings) {
-            *hash = absorb(string, *hash);
-        }
-    } else {
-        let mut heads = [END; LENGTH_LISTS];
-        let links = &mut [END; STRINGS_AT_ONCE][..strings.len()];
-        for (place, (link, string)) in links.iter_mut().zip(strings).enumerate() {
-            *link = std::mem::replace(&mut heads[string.len() % LENGTH_LISTS], place as u16);
-        }
-        for head in heads {
-            let mut place = usize::from(head);
-            while let Some(next) = links.get(place) {
-                hashes[place] = absorb(strings[place], hashes[place]);
-                place = usize::from(*next);
-            }
+/// All of XXH64's branches depend on the length, and mispredicting them costs more than the arithmetic. So each step that some
+/// string needs is taken for all rows at once, and its result is thrown away for the others.
+#[multiversion(targets("x86_64+avx512dq+avx512vl+bmi2", "x86_64+avx2+bmi2"))]
+pub(super) fn chain_strings<I: Iterator<Item = Range<usize>>>(data: &[u8], strings: I, hashes: &mut [u64]) {
+    #[inline(always)]
+    fn each(hashes: &mut [u64], lengths: &[usize], words: &[u64], step: impl Fn(u64, usize, u64) -> u64) {
+        for ((hash, length), word) in hashes.iter_mut().zip(lengths).zip(words) {
+            *hash = step(*hash, *length, *word);
         }
     }
-    for hash in hashes {
-        *hash = avalanche(*hash);
+    let starts = &mut [0; STRINGS_AT_ONCE][..hashes.len()];
+    let lengths = &mut [0; STRINGS_AT_ONCE][..hashes.len()];
+    // The bytes behind each string's whole words.
+    let rests = &mut [0; STRINGS_AT_ONCE][..hashes.len()];
+    for (((start, length), rest), string) in starts.iter_mut().zip(&mut *lengths).zip(&mut *rests).zip(strings) {
+        *start = string.start;
+        *length = string.end.wrapping_sub(string.start);
+        *rest = word_at(data, string.end.wrapping_sub(*length % 8));
+    }
+    // No length has a bit that this lacks.
+    let bits = lengths.iter().fold(0, |bits, length| bits | length);
+    if bits >= WINDOW {
+        chain_stripes(data, starts, lengths, hashes);
+    }
+    each(hashes, lengths, rests, |hash, length, _| hash.wrapping_add(PRIME_5).wrapping_add(length as u64));
+    for place in 0..bits % WINDOW / 8 {
+        let words = &mut [0; STRINGS_AT_ONCE][..hashes.len()];
+        for ((word, start), length) in words.iter_mut().zip(&*starts).zip(&*lengths) {
+            *word = word_at(data, start.wrapping_add(length / WINDOW * WINDOW).wrapping_add(8 * place));
+        }
+        each(hashes, lengths, words, |hash, length, word| {
+            select_unpredictable(length % WINDOW / 8 > place, eight_bytes(hash, word), hash)
+        });
+    }
+    if bits & 4 != 0 {
+        each(hashes, lengths, rests, |hash, length, rest| {
+            select_unpredictable(length & 4 != 0, four_bytes(hash, rest as u32), hash)
+        });
+    }
+    for place in 0..bits % 4 {
+        each(hashes, lengths, rests, |hash, length, rest| {
+            let byte = (rest >> (8 * ((length & 4) | place))) as u8;
+            select_unpredictable(length % 4 > place, one_byte(hash, byte), hash)
+        });
+    }
+    each(hashes, lengths, rests, |hash, _, _| avalanche(hash));
+}
+
+/// Hashes the stripes of the strings that have any, and subtracts the prime that the next step adds for the sake of the others.
+/// It is kept from the callers' vectors, in which the lanes of one string take three times as long.
+#[inline(never)]
+fn chain_stripes(data: &[u8], starts: &[usize], lengths: &[usize], hashes: &mut [u64]) {
+    let mut rows = [0; STRINGS_AT_ONCE];
+    let mut count = 0;
+    for (row, length) in lengths.iter().enumerate() {
+        rows[count] = row;
+        count += usize::from(*length >= WINDOW);
+    }
+    for &row in &rows[..count] {
+        let (stripes, _) = data[starts[row]..][..lengths[row]].as_chunks();
+        hashes[row] = of_stripes(stripes, hashes[row]).wrapping_sub(PRIME_5);
+    }
+}
+
+/// The eight bytes from `at` on as a little-endian word, with zeros behind the end of `data`.
+#[inline(always)]
+fn word_at(data: &[u8], at: usize) -> u64 {
+    #[cold]
+    fn near_end(data: &[u8], at: usize) -> u64 {
+        data.iter().skip(at).rev().fold(0, |word, byte| word << 8 | u64::from(*byte))
+    }
+    match data.get(at..at.wrapping_add(8)).and_then(<[u8]>::first_chunk) {
+        Some(bytes) => u64::from_le_bytes(*bytes),
+        None => near_end(data, at),
     }
 }
 
 /// Replaces each of `hashes` with the XXH64 of `bytes` that has it as the seed. Each step is taken for all rows at once.
-#[multiversion(targets("x86_64+avx2+bmi2"))]
+#[multiversion(targets("x86_64+avx512dq+avx512vl+bmi2", "x86_64+avx2+bmi2"))]
 pub(super) fn chain_constant(bytes: &[u8], hashes: &mut [u64]) {
     #[inline(always)]
     fn each(hashes: &mut [u64], step: impl Fn(u64) -> u64) {
@@ -200,6 +241,19 @@ fn avalanche(mut hash: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn strings_of_mixed_lengths_equal_the_library_up_to_the_end_of_their_buffer() {
+        for longest in 0..100 {
+            let data: Vec<u8> = (0..longest).map(|n| (n as u8).wrapping_mul(37) | 1).collect();
+            let strings = || (0..=longest).flat_map(|cut| [0..cut, cut..longest]);
+            let mut hashes: Vec<u64> = (0..strings().count() as u64).collect();
+            chain_strings(&data, strings(), &mut hashes);
+            for (seed, (string, hash)) in (0..).zip(strings().zip(hashes)) {
+                assert_eq!(hash, xxhash_rust::xxh64::xxh64(&data[string.clone()], seed), "{string:?} of {longest}");
+            }
+        }
+    }
 
     #[test]
     fn every_length_equals_the_library() {
