@@ -36,6 +36,17 @@ pub fn parts(array: &dyn Array) -> Option<(&Int32Array, &StringArray)> {
     (texts.null_count() == 0).then_some((dictionary.keys(), texts))
 }
 
+/// The strings of a dictionary that some row has, each once.
+pub fn used_strings<'a>(keys: &Int32Array, strings: &'a StringArray) -> impl Iterator<Item = &'a str> + use<'a> {
+    let mut is_used = vec![false; strings.len()];
+    let mut mark = |keys: &[i32]| keys.iter().for_each(|key| is_used[*key as usize] = true);
+    match keys.nulls() {
+        None => mark(keys.values()),
+        Some(nulls) => nulls.valid_slices().for_each(|(from, to)| mark(&keys.values()[from..to])),
+    }
+    (0..strings.len()).filter(move |key| is_used[*key]).map(|key| strings.value(key))
+}
+
 /// `rows` rows of the first text of `one`; nothing if `one` is of another type or null.
 pub fn repeated(one: &ArrayRef, rows: usize) -> Option<ArrayRef> {
     if *one.data_type() != DataType::Utf8 || one.null_count() > 0 {

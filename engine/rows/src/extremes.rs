@@ -74,13 +74,7 @@ fn least_and_greatest<T: ArrowNativeTypeOp>(values: &[T]) -> Option<[T; 2]> {
 
 /// Compares each string of a dictionary once, however many rows have it.
 fn bounds_by_keys(keys: &Int32Array, texts: &StringArray) -> Option<ArrayRef> {
-    let mut is_used = vec![false; texts.len()];
-    let mut mark = |keys: &[i32]| keys.iter().for_each(|key| is_used[*key as usize] = true);
-    match keys.nulls() {
-        None => mark(keys.values()),
-        Some(nulls) => nulls.valid_slices().for_each(|(from, to)| mark(&keys.values()[from..to])),
-    }
-    let mut used = (0..texts.len()).filter(|key| is_used[*key]).map(|key| texts.value(key));
+    let mut used = dictionaries::used_strings(keys, texts);
     let first = used.next()?;
     let (least, greatest) = used.fold((first, first), |(least, greatest), text| (least.min(text), greatest.max(text)));
     Some(Arc::new(StringArray::from(vec![least, greatest])))

@@ -1,6 +1,6 @@
 //! A value of a file's statistics or of its rows, in the order by which readers filter.
 
-use arrow::array::{ArrayRef, AsArray};
+use arrow::array::{ArrayRef, ArrowNativeTypeOp, ArrowPrimitiveType, AsArray, PrimitiveArray};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType as ArrowType, Decimal128Type, Float32Type, Float64Type, Int64Type};
 use arrow::error::ArrowError;
@@ -10,6 +10,11 @@ use skein_engine_rows::dictionaries;
 use skein_engine_rows::extremes::ValueSummary;
 
 use crate::parquet::int96;
+
+/// Most numbers that are remembered as accepted.
+const REMEMBERED_NUMBERS: usize = 8192;
+/// 2^64 divided by the golden ratio: its multiples spread numbers that count up.
+const SPREAD: u64 = 0x9E37_79B9_7F4A_7C15;
 
 #[derive(Debug, PartialEq, PartialOrd)]
 pub(super) enum Bound {
@@ -61,8 +66,11 @@ impl Bound {
         }
     }
 
-    /// Whether `holds` accepts every value that is not null.
+    /// Whether `holds` accepts every value that is not null. It may be asked only once about a value that repeats.
     pub(super) fn all(values: &ArrayRef, holds: impl Fn(Self) -> bool) -> Result<bool, ArrowError> {
+        if let Some((keys, strings)) = dictionaries::parts(values) {
+            return Ok(dictionaries::used_strings(keys, strings).all(|text| holds(Self::Bytes(text.into()))));
+        }
         let values = dictionaries::unpack(values)?;
         Ok(match values.data_type() {
             ArrowType::Utf8 => values.as_string::<i32>().iter().flatten().all(|text| holds(Self::Bytes(text.into()))),
@@ -71,14 +79,17 @@ impl Bound {
             }
             ArrowType::Float32 | ArrowType::Float64 => {
                 let wide = cast(&values, &ArrowType::Float64)?;
-                wide.as_primitive::<Float64Type>().iter().flatten().map(Self::Float).all(holds)
+                all_numbers(wide.as_primitive::<Float64Type>(), f64::to_bits, |number| holds(Self::Float(number)))
             }
             ArrowType::Decimal128(..) => {
-                values.as_primitive::<Decimal128Type>().iter().flatten().map(Self::Integer).all(holds)
+                let decimals = values.as_primitive::<Decimal128Type>();
+                all_numbers(decimals, |number| number as u64, |number| holds(Self::Integer(number)))
             }
             _ => {
                 let wide = cast(&values, &ArrowType::Int64)?;
-                wide.as_primitive::<Int64Type>().iter().flatten().all(|number| holds(Self::Integer(number.into())))
+                all_numbers(wide.as_primitive::<Int64Type>(), i64::cast_unsigned, |number| {
+                    holds(Self::Integer(number.into()))
+                })
             }
         })
     }
@@ -102,4 +113,22 @@ impl Bound {
             }
         }
     }
+}
+
+/// Whether `holds` accepts every number that is not null. Each accepted number takes a slot, which is chosen by its `bits`, and
+/// is not asked about again while it keeps that slot.
+fn all_numbers<T: ArrowPrimitiveType>(
+    numbers: &PrimitiveArray<T>,
+    bits: impl Fn(T::Native) -> u64,
+    holds: impl Fn(T::Native) -> bool,
+) -> bool {
+    let Some(first) = numbers.iter().flatten().next() else { return true };
+    let mut accepted = vec![first; numbers.len().clamp(2, REMEMBERED_NUMBERS).next_power_of_two()];
+    let shift = u64::BITS - accepted.len().ilog2();
+    let is_accepted = |number: T::Native| {
+        let slot = &mut accepted[(bits(number).wrapping_mul(SPREAD) >> shift) as usize];
+        // Unlike `==`, this tells the two zeros apart.
+        std::mem::replace(slot, number).is_eq(number) || holds(number)
+    };
+    holds(first) && numbers.iter().flatten().all(is_accepted)
 }

@@ -56,3 +56,15 @@ fn a_bloom_filter_must_have_every_value_of_its_row_group() {
         assert!(why.contains("Bloom filter"), "{data_type}: {why}");
     }
 }
+
+#[test]
+fn no_number_is_taken_for_a_repeat_of_another() {
+    // All have the same low word, and so the same slot.
+    let decimals = [0, 1 << 64, 0, 2 << 64, 1 << 64];
+    let values: ArrayRef = Arc::new(Decimal128Array::from(decimals.to_vec()));
+    for missing in decimals {
+        assert!(!Bound::all(&values, |value| value != Bound::Integer(missing)).unwrap(), "{missing}");
+    }
+    let zeros: ArrayRef = Arc::new(Float64Array::from(vec![0.0, 0.0, -0.0]));
+    assert!(!Bound::all(&zeros, |value| matches!(value, Bound::Float(zero) if zero.is_sign_positive())).unwrap());
+}
