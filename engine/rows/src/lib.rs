@@ -8,6 +8,7 @@ pub mod dictionaries;
 pub mod encode;
 pub mod expression;
 pub mod extremes;
+pub mod held;
 pub mod spelled;
 pub mod transform;
 pub mod types;

@@ -156,7 +156,7 @@ fn adopt(work: &Work<'_>) -> Result<Adoption, Failure> {
     let file_sums = expecting.expected.file_sums(plan, &passed);
     let expected = expecting.expected;
     let (lossless, rows, columns) = (expected.lossless, expected.rows, expected.columns.clone());
-    let found = Found { lossless, rows, columns, distinct: None, witness, file_sums: Default::default() };
+    let found = Found { lossless, rows, columns, witness, files: Default::default() };
     let mut evidence = proof::evidence(work, passed, &expected, found, None)?;
     evidence.rules.push(check(
         "each value of the adopted files is the same as Hive shows it and as Iceberg's readers do, and their statistics hold", String::new(),

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use arrow::array::RecordBatch;
+use skein_engine_formats::parquet::Holding;
 use skein_engine_formats::parquet::audit::Audited;
 use skein_engine_formats::text::FieldCheck;
 use skein_engine_rows::dictionaries::TextForm;
+use skein_engine_rows::held::HeldRows;
 use skein_engine_sources::{BadLine, InputReader, read_input_as};
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Files, WantedFile};
@@ -13,6 +15,7 @@ use skein_model::data_plane::Failure;
 use skein_model::data_plane::activity::Activity;
 use skein_model::evidence::ColumnReading;
 use skein_model::omission::Omissions;
+use skein_model::plan::carried::CarryLimits;
 use skein_model::plan::{BatchInput, Masking, PlanSource};
 use skein_model::round::Partition;
 use skein_model::source::{SourceFile, SourceFiles, SourceFormat};
@@ -91,6 +94,8 @@ pub(crate) struct Sources<'a> {
     texts: TextForm,
     inputs: std::vec::IntoIter<BatchInput>,
     reader: Option<(OpenInput<'a>, Place)>,
+    /// By source partition. Empty unless row groups are held.
+    holdings: BTreeMap<&'a Partition, Holding>,
     /// Whether the open file's table has other columns than the plan's source.
     has_other_columns: bool,
     /// Rows that the footers promise; absent once a file has none.
@@ -137,11 +142,37 @@ impl<'a> Sources<'a> {
             inputs: inputs.into_iter(),
             has_other_columns: false,
             reader: None,
+            holdings: BTreeMap::new(),
             footer_rows: Some(0),
             readings: Readings::new(),
             skipped: Omissions::default(),
             counts: BTreeMap::new(),
             audits: BTreeMap::new(),
+        }
+    }
+
+    /// Holds the row groups that can be carried within `memory_bytes`. Nothing may have been read.
+    pub(super) fn hold_groups(&mut self, memory_bytes: u64) -> Result<(), Failure> {
+        let plan = self.work.plan();
+        let limits = CarryLimits::new(&plan.target, memory_bytes);
+        let batch_rows = self.work.batch()?.rows.unwrap_or(u64::MAX);
+        let keys = plan.source.columns.iter().filter(|column| column.partition).count();
+        // With fewer partition fields than the source has, several of its partitions share a data file.
+        let keeps_partitions = keys > 0 && plan.target.partitioning.len() >= keys;
+        for input in self.inputs.as_slice() {
+            let partition = plan.source.files.partition_at(input.file as usize);
+            let file_rows = &mut self.holdings.entry(partition).or_insert(Holding { limits, file_rows: 0 }).file_rows;
+            let own_rows = if keeps_partitions { plan.source.files.at(input.file as usize).rows } else { None };
+            *file_rows = file_rows.saturating_add(own_rows.unwrap_or(u64::MAX)).min(batch_rows);
+        }
+        Ok(())
+    }
+
+    /// The origin of the last record batch, if its row group is held.
+    pub(super) fn take_held(&mut self) -> Option<HeldRows> {
+        match &mut self.reader {
+            Some((OpenInput::File(reader), _)) => reader.take_held(),
+            _ => None,
         }
     }
 
@@ -213,6 +244,9 @@ impl<'a> Sources<'a> {
             read_input_as(&self.files, table, &BatchInput { file: own, ..input }, self.work.batch_rows, self.texts)?;
         if self.work.adopts() {
             reader.begin_audit()?;
+        }
+        if let Some(holding) = self.holdings.get(plan.source.files.partition_at(input.file as usize)) {
+            reader.hold_groups(*holding);
         }
         if plan.rejects.is_some() {
             reader.set_bad_lines_aside();

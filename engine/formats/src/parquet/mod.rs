@@ -8,15 +8,18 @@ pub mod by_id;
 mod chunks;
 mod declared;
 mod footer;
+mod held;
 mod int96;
 mod intact;
 mod joined;
 mod long_times;
 mod old_schema;
+mod pages;
 mod portable;
 mod reader;
 mod schema;
 
 pub(crate) use footer::Shapes;
 pub use footer::tail;
+pub use held::Holding;
 pub use reader::ParquetReader;

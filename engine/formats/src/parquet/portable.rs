@@ -8,6 +8,10 @@ use parquet::schema::types::{Type, TypePtr};
 
 use crate::schema::decoding::guarded;
 
+/// The encodings of values that all of them know.
+pub(super) const VALUE_ENCODINGS: [Encoding; 3] =
+    [Encoding::PLAIN, Encoding::PLAIN_DICTIONARY, Encoding::RLE_DICTIONARY];
+
 /// Why a file with these `fields` is outside of that part.
 pub(super) fn obstacle(metadata: &ParquetMetaData, fields: &Fields) -> Option<&'static str> {
     let chunks = || metadata.row_groups().iter().flat_map(|group| group.columns());
@@ -36,11 +40,10 @@ fn has_known_compression(chunk: &ColumnChunkMetaData) -> bool {
 
 /// A chunk lists the encodings of values and of levels together. RLE is known only for levels.
 #[expect(deprecated, reason = "parquet-mr lists BIT_PACKED for levels that take no bits")]
-fn has_known_encodings(chunk: &ColumnChunkMetaData) -> bool {
-    let is_for_values = |encoding| match encoding {
-        Encoding::PLAIN => true,
-        Encoding::PLAIN_DICTIONARY | Encoding::RLE_DICTIONARY => chunk.column_type() != PhysicalType::BOOLEAN,
-        _ => false,
+pub(super) fn has_known_encodings(chunk: &ColumnChunkMetaData) -> bool {
+    let is_for_values = |encoding| match chunk.column_type() {
+        PhysicalType::BOOLEAN => encoding == Encoding::PLAIN,
+        _ => VALUE_ENCODINGS.contains(&encoding),
     };
     chunk.encodings().all(|one| is_for_values(one) || matches!(one, Encoding::RLE | Encoding::BIT_PACKED))
         && (chunk.num_values() == 0 || chunk.encodings().any(is_for_values))

@@ -13,6 +13,7 @@ use parquet::schema::types::SchemaDescriptor;
 use roaring::RoaringTreemap;
 use skein_engine_rows::decode::{ParquetBatches, ParquetSelection};
 use skein_engine_rows::dictionaries::TextForm;
+use skein_engine_rows::held::HeldRows;
 use skein_engine_storage::files::Opened;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{DeltaFormat, IcebergFormat, ParquetFormat, SourceColumn};
@@ -20,6 +21,7 @@ use skein_model::source::{DeltaFormat, IcebergFormat, ParquetFormat, SourceColum
 use super::audit::{Audit, Audited};
 use super::by_id;
 use super::footer::{load, with_schema};
+use super::held::{HeldBatches, Holding};
 use super::int96::Int96Survey;
 use super::schema::without_strings;
 use crate::kind::SelfDescribing;
@@ -35,6 +37,8 @@ use crate::watched::Watched;
 /// Reads batches of a Parquet file.
 pub struct ParquetReader {
     batches: ParquetBatches<Watched>,
+    /// If present, it decodes in place of `batches`.
+    held: Option<HeldBatches>,
     watched: Watched,
     adapted: Adapted,
     rows: u64,
@@ -127,6 +131,7 @@ impl ParquetReader {
         let batches = batches_from(&watched, &selection, 0);
         Ok(Self {
             batches,
+            held: None,
             watched,
             adapted,
             rows,
@@ -147,6 +152,19 @@ impl ParquetReader {
         let before = &self.selection.metadata.row_groups()[..first_group];
         let first_row: u64 = before.iter().map(|group| u64::try_from(group.num_rows()).unwrap_or(0)).sum();
         self.live = Some(LiveRows::new(deleted, first_row, &mut self.rows));
+    }
+
+    /// Holds the row groups that can be carried, unless the file has deleted rows. No batch may have been read.
+    pub fn hold_groups(&mut self, holding: Holding) {
+        if self.live.is_none() {
+            let names = (0..self.selection.positions.len()).map(|index| self.adapted.name_of(index)).collect();
+            self.held = Some(HeldBatches::new(self.watched.clone(), self.selection.clone(), names, holding));
+        }
+    }
+
+    /// The origin of the last batch, if its row group is held.
+    pub fn take_held(&mut self) -> Option<HeldRows> {
+        self.held.as_mut()?.last.take()
     }
 
     /// Rows that the footer promises in the row groups that are read, less the deleted ones.
@@ -259,12 +277,16 @@ impl ParquetReader {
     }
 
     fn decode(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
-        let next = guarded(|| self.batches.next_batch().map_err(damaged));
+        let next = guarded(|| match &mut self.held {
+            Some(held) => held.next_batch(),
+            None => self.batches.next_batch().map_err(damaged),
+        });
         next.map_err(|failure| self.watched.cause_of(failure))
     }
 
     /// Goes on from the current row with strings as bytes.
     fn turn_to_bytes(&mut self) -> Result<(), DecodeFailure> {
+        self.held = None;
         let descriptor = self.selection.metadata.file_metadata().schema_descr_ptr();
         let stored = FileSchema::of(&descriptor)?.fields;
         self.repaired = Some(self.selection.positions.iter().map(|position| Arc::clone(&stored[*position])).collect());

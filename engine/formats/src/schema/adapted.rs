@@ -141,6 +141,11 @@ impl Adapted {
         self.uses.get(index)?.first().copied()
     }
 
+    /// The name of that column.
+    pub(crate) fn name_of(&self, index: usize) -> Option<String> {
+        Some(self.columns[self.column_of(index)?].name.clone())
+    }
+
     /// Whether all strings in the column at `index` of those that are read are passed on as they are.
     pub(crate) fn keeps_strings(&self, index: usize) -> bool {
         let mut found = self.uses[index].iter().filter_map(|column| self.columns[*column].found.as_ref());

@@ -147,6 +147,11 @@ impl Codec {
         })
     }
 
+    /// Whether the plan's level is not binding, so that a file may have pages of another one.
+    pub fn is_level_free(&self) -> bool {
+        self.effort == CompressionEffort::FromData
+    }
+
     /// What footers call this codec.
     pub(super) fn compression(&self) -> Compression {
         Compression::ZSTD(self.level)

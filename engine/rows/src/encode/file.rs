@@ -3,10 +3,11 @@
 //! In: batches. Out: the file's bytes, in a sink. Holds: when a row group is full. Not here: how a chunk is made (`chunk`).
 
 use std::io::Write;
+use std::ops::Range;
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
-use arrow::datatypes::{DataType, SchemaRef};
+use arrow::array::{ArrayRef, RecordBatch};
+use arrow::datatypes::{DataType, Field, SchemaRef};
 use parquet::arrow::ArrowSchemaConverter;
 use parquet::arrow::arrow_writer::{ArrowColumnWriter, ArrowRowGroupWriterFactory, compute_leaves};
 use parquet::basic::{LogicalType, Type as PhysicalType};
@@ -14,16 +15,20 @@ use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::{ParquetError, Result};
 use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesPtr};
 use parquet::file::writer::SerializedFileWriter;
-use parquet::schema::types::{ColumnPath, SchemaDescPtr, SchemaDescriptor, Type, TypePtr};
+use parquet::schema::types::{ColumnDescriptor, ColumnPath, SchemaDescPtr, SchemaDescriptor, Type, TypePtr};
 use skein_model::plan::PlanTarget;
 use skein_model::plan::write_properties::WriteProperties;
+use twox_hash::XxHash3_128;
 
+use super::carried::{CarriedChunk, CarriedGroup, is_stored_alike};
 use super::chunk::{Chunk, ChunkOptions};
 use super::levels::{for_each_leaf, leaf_types};
 use super::nans::NanCounts;
+use super::values::Physical;
 use super::{Codec, PAGE_VALUES};
 use crate::batch_size::value_bytes;
 use crate::dictionaries;
+use crate::held::{GroupFingerprint, HeldColumn};
 
 /// Rows of a row group: what other engines' defaults are about, and what bounds the work that is lost on a reader's miss.
 const GROUP_ROWS: usize = 1024 * 1024;
@@ -46,12 +51,14 @@ struct DictionaryRefusal {
 }
 
 /// What all files of a batch have in common.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct FileFormat {
     arrow: SchemaRef,
     root: TypePtr,
     schema: SchemaDescPtr,
     properties: WriterPropertiesPtr,
+    /// The first leaf of each top-level column, and then the number of leaves.
+    first_leaves: Vec<usize>,
     /// By leaf.
     refusals: Vec<DictionaryRefusal>,
     expected_rows: usize,
@@ -76,8 +83,11 @@ impl FileFormat {
             .set_statistics_enabled(EnabledStatistics::Chunk)
             .set_offset_index_disabled(true)
             .build();
+        let roots: Vec<usize> = (0..converted.num_columns()).map(|leaf| converted.get_column_root_idx(leaf)).collect();
+        let first_leaf = |column: usize| roots.partition_point(|root| *root < column);
         Ok(Self {
             arrow: Arc::clone(schema),
+            first_leaves: (0..=schema.fields().len()).map(first_leaf).collect(),
             root: converted.root_schema_ptr(),
             refusals: vec![DictionaryRefusal::default(); converted.num_columns()],
             schema: Arc::new(converted),
@@ -127,12 +137,41 @@ impl FileFormat {
         Self { known_group_rows: usize::try_from(rows).unwrap_or(usize::MAX), ..self }
     }
 
+    /// Whether a file with this root has the format's columns, with their names, field ids, types and levels.
+    pub fn has_schema(&self, root: &Type) -> bool {
+        root.get_fields() == self.root.get_fields()
+    }
+
+    /// Whether `column` can have the chunks of `held`, provided that they were decoded to its values.
+    pub fn can_carry(&self, column: usize, held: &HeldColumn) -> bool {
+        let mut leaves = self.leaves_of(column).zip(leaf_types(self.arrow.field(column).data_type()));
+        is_stored_alike(&held.stored, &self.root.get_fields()[column])
+            && leaves.all(|(leaf, arrow)| {
+                let column = &self.schema.columns()[leaf];
+                !self.is_indexed(column) && Physical::of(column, arrow).is_some()
+            })
+    }
+
+    fn leaves_of(&self, column: usize) -> Range<usize> {
+        self.first_leaves[column]..self.first_leaves[column + 1]
+    }
+
+    fn is_indexed(&self, column: &ColumnDescriptor) -> bool {
+        self.properties.bloom_filter_properties(column.path()).is_some()
+            || self.properties.statistics_enabled(column.path()) == EnabledStatistics::Page
+    }
+
+    /// The chunks of a top-level column; nothing if the `parquet` crate has to encode it.
+    fn new_chunks(&mut self, column: usize, least_rows: usize) -> Option<Box<[Chunk]>> {
+        let arrow = Arc::clone(&self.arrow);
+        let leaves = self.leaves_of(column).zip(leaf_types(arrow.field(column).data_type()));
+        leaves.map(|(leaf, arrow)| self.new_chunk(leaf, arrow, least_rows)).collect()
+    }
+
     /// A chunk of `leaf` that will have at least `least_rows` rows; nothing if the `parquet` crate has to encode it.
     fn new_chunk(&mut self, leaf: usize, arrow: &DataType, least_rows: usize) -> Option<Chunk> {
         let column = self.schema.columns().get(leaf)?;
-        let is_indexed = self.properties.bloom_filter_properties(column.path()).is_some()
-            || self.properties.statistics_enabled(column.path()) == EnabledStatistics::Page;
-        if is_indexed {
+        if self.is_indexed(column) {
             return None;
         }
         let refusal = &mut self.refusals[leaf];
@@ -176,6 +215,8 @@ enum Column {
     Here(Box<[Chunk]>),
     /// By the `parquet` crate: a writer for each leaf.
     There(Vec<ArrowColumnWriter>),
+    /// Not at all: each leaf has the bytes of a source's chunk.
+    Carried(Vec<CarriedChunk>),
 }
 
 /// Encodes one file.
@@ -183,6 +224,8 @@ pub struct FileEncoder<W: Write + Send> {
     file: SerializedFileWriter<W>,
     others: ArrowRowGroupWriterFactory,
     group: Vec<Column>,
+    /// Present while the open row group has carried columns.
+    carried: Option<Arc<CarriedGroup>>,
     group_rows: usize,
     groups: usize,
     rows: u64,
@@ -201,6 +244,7 @@ impl<W: Write + Send> FileEncoder<W> {
             file,
             others,
             group: Vec::new(),
+            carried: None,
             group_rows: 0,
             groups: 0,
             rows: 0,
@@ -223,6 +267,8 @@ impl<W: Write + Send> FileEncoder<W> {
         let of = |column: &Column| match column {
             Column::Here(chunks) => chunks.iter().map(Chunk::bytes).sum::<usize>(),
             Column::There(leaves) => leaves.iter().map(ArrowColumnWriter::memory_size).sum(),
+            // The reader's share of the memory covers them.
+            Column::Carried(_) => 0,
         };
         self.group.iter().map(of).sum()
     }
@@ -232,6 +278,7 @@ impl<W: Write + Send> FileEncoder<W> {
     /// # Errors
     /// The batch has another shape than the format, or the sink refuses.
     pub fn write(&mut self, batch: &RecordBatch, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+        self.stop_carrying(format, codec)?;
         // A row group ends between two pieces, so a table that wants small groups needs small pieces.
         let pieces = if format.group_bytes < GROUP_BYTES {
             value_bytes(batch).div_ceil(format.group_bytes.div_ceil(4))
@@ -245,7 +292,74 @@ impl<W: Write + Send> FileEncoder<W> {
         Ok(())
     }
 
+    /// Appends the rows of `group` from `first_row` on, which `batch` has with all columns. After the group's last row, returns the
+    /// [fingerprint](GroupFingerprint) of its carried chunks. A group that is interrupted by any other call is encoded after all.
+    ///
+    /// # Errors
+    /// As [`Self::write`].
+    pub fn carry(
+        &mut self,
+        batch: &RecordBatch,
+        group: &Arc<CarriedGroup>,
+        first_row: usize,
+        format: &mut FileFormat,
+        codec: &mut Codec,
+    ) -> Result<Option<u128>> {
+        if first_row == 0 {
+            self.flush(format, codec)?;
+            self.carried = Some(Arc::clone(group));
+        }
+        if self.group_rows != first_row || !self.carried.as_ref().is_some_and(|open| Arc::ptr_eq(open, group)) {
+            return self.write(batch, format, codec).map(|()| None);
+        }
+        self.append(batch, format, codec)?;
+        let is_complete = |column: &Column| match column {
+            Column::Carried(chunks) => chunks.iter().all(CarriedChunk::is_complete),
+            Column::Here(_) | Column::There(_) => true,
+        };
+        if self.group_rows != group.held.rows || !self.group.iter().all(is_complete) {
+            return Ok(None);
+        }
+        self.end_group(format, codec).map(Some)
+    }
+
+    /// Whether it is within a row group that has carried columns.
+    pub fn is_carrying(&self) -> bool {
+        self.carried.is_some()
+    }
+
+    /// Encodes the rows so far of the carried columns, from their held bytes.
+    fn stop_carrying(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+        let Some(group) = self.carried.take() else { return Ok(()) };
+        let differs = || ParquetError::General("a held row group cannot be decoded as before".to_owned());
+        let mut columns = Vec::new();
+        for column in group.columns.keys() {
+            columns.push((*column, format.new_chunks(*column, self.group_rows).ok_or_else(differs)?));
+        }
+        let mut batches = group.decode(&format.schema, format.arrow.fields())?;
+        let mut left = self.group_rows;
+        while left > 0 {
+            let batch = batches.next_batch()?.ok_or_else(differs)?;
+            left = left.checked_sub(batch.num_rows()).ok_or_else(differs)?;
+            for ((column, chunks), array) in columns.iter_mut().zip(batch.columns()) {
+                append_to_chunks(chunks, format.arrow.field(*column), array, codec)?;
+            }
+        }
+        for (column, chunks) in columns {
+            self.group[column] = Column::Here(chunks);
+        }
+        Ok(())
+    }
+
     fn write_piece(&mut self, batch: &RecordBatch, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+        self.append(batch, format, codec)?;
+        if self.group_rows >= format.group_rows || self.waiting_bytes() >= format.group_bytes {
+            self.flush(format, codec)?;
+        }
+        Ok(())
+    }
+
+    fn append(&mut self, batch: &RecordBatch, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
         if batch.num_columns() != format.arrow.fields().len() {
             return Err(ParquetError::General(format!("{} columns were given", batch.num_columns())));
         }
@@ -254,10 +368,11 @@ impl<W: Write + Send> FileEncoder<W> {
         }
         for ((column, array), field) in self.group.iter_mut().zip(batch.columns()).zip(format.arrow.fields()) {
             match column {
-                Column::Here(chunks) => {
+                Column::Here(chunks) => append_to_chunks(chunks, field, array, codec)?,
+                Column::Carried(chunks) => {
                     let mut chunks = chunks.iter_mut();
                     for_each_leaf(field, array, &mut |leaf| {
-                        chunks.next().expect("each leaf of the field has a chunk").append(leaf, codec)
+                        chunks.next().expect("each leaf of the field has a chunk").add(leaf)
                     })?;
                 }
                 Column::There(leaves) => {
@@ -270,9 +385,6 @@ impl<W: Write + Send> FileEncoder<W> {
         self.nans.add(batch);
         self.group_rows += batch.num_rows();
         self.rows += batch.num_rows() as u64;
-        if self.group_rows >= format.group_rows || self.waiting_bytes() >= format.group_bytes {
-            self.end_group(format, codec)?;
-        }
         Ok(())
     }
 
@@ -281,7 +393,11 @@ impl<W: Write + Send> FileEncoder<W> {
     /// # Errors
     /// The sink refuses.
     pub fn flush(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
-        self.end_group(format, codec)
+        self.stop_carrying(format, codec)?;
+        if !self.group.is_empty() {
+            self.end_group(format, codec)?;
+        }
+        Ok(())
     }
 
     /// Writes what waits and the footer; gives the sink back.
@@ -289,7 +405,7 @@ impl<W: Write + Send> FileEncoder<W> {
     /// # Errors
     /// The sink refuses.
     pub fn finish(mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<W> {
-        self.end_group(format, codec)?;
+        self.flush(format, codec)?;
         if let Some(counts) = self.nans.entry(&format.schema) {
             self.file.append_key_value_metadata(counts);
         }
@@ -297,38 +413,39 @@ impl<W: Write + Send> FileEncoder<W> {
     }
 
     fn new_group(&self, format: &mut FileFormat, least_rows: usize) -> Result<Vec<Column>> {
-        let mut leaf = 0;
         let mut columns = Vec::new();
         // Made for all leaves at once, and only if one of them is needed.
         let mut others = None;
         for (at, field) in Arc::clone(&format.arrow).fields().iter().enumerate() {
-            let leaves = (leaf..format.schema.num_columns())
-                .take_while(|leaf| format.schema.get_column_root_idx(*leaf) == at)
-                .count();
-            let types = (leaf..).zip(leaf_types(field.data_type()));
-            let here: Option<Vec<Chunk>> =
-                types.map(|(leaf, arrow)| format.new_chunk(leaf, arrow, least_rows)).collect();
-            columns.push(match here {
-                Some(chunks) => Column::Here(chunks.into()),
+            let leaves = format.leaves_of(at);
+            if let Some(stored) = self.carried.as_ref().and_then(|group| group.leaves(at)) {
+                let chunks = leaves.zip(leaf_types(field.data_type())).zip(stored).map(|((leaf, arrow), stored)| {
+                    CarriedChunk::new(leaf, &format.schema.columns()[leaf], arrow, stored)
+                });
+                columns.push(Column::Carried(chunks.collect::<Result<_>>()?));
+                continue;
+            }
+            columns.push(match format.new_chunks(at, least_rows) {
+                Some(chunks) => Column::Here(chunks),
                 None => {
                     if others.is_none() {
                         others = Some(
                             self.others.create_column_writers(self.groups)?.into_iter().map(Some).collect::<Vec<_>>(),
                         );
                     }
-                    let writers = others.iter_mut().flatten().skip(leaf).take(leaves).filter_map(Option::take);
+                    let writers =
+                        others.iter_mut().flatten().skip(leaves.start).take(leaves.len()).filter_map(Option::take);
                     Column::There(writers.collect())
                 }
             });
-            leaf += leaves;
         }
         Ok(columns)
     }
 
-    fn end_group(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
-        if self.group.is_empty() {
-            return Ok(());
-        }
+    /// Writes the open row group. Returns the fingerprint of its carried chunks.
+    fn end_group(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<u128> {
+        let carried = self.carried.take();
+        let mut fingerprint = GroupFingerprint::default();
         let mut group = self.file.next_row_group()?;
         // Bounds leave NaN out, so DuckDB and pyarrow would skip its rows. The count of nulls goes too: with it, a manifest would take
         // the chunk for one without numbers, and have the bounds of the others.
@@ -360,11 +477,29 @@ impl<W: Write + Send> FileEncoder<W> {
                         chunk.append_to_row_group(&mut group)?;
                     }
                 }
+                Column::Carried(chunks) => {
+                    let held = &carried.as_ref().expect("carried columns have a group").held.chunks;
+                    for chunk in chunks {
+                        let leaf = chunk.leaf;
+                        let mut close = chunk.finish(self.group_rows)?;
+                        drop_misleading(&mut close)?;
+                        let content = XxHash3_128::oneshot(&held.rest(close.metadata.byte_range().0)?);
+                        fingerprint.add(leaf, &close.metadata, content);
+                        group.append_column(held, close)?;
+                    }
+                }
             }
         }
         group.close()?;
         self.groups += 1;
         self.group_rows = 0;
-        Ok(())
+        Ok(fingerprint.finish())
     }
+}
+
+fn append_to_chunks(chunks: &mut [Chunk], field: &Field, array: &ArrayRef, codec: &mut Codec) -> Result<()> {
+    let mut chunks = chunks.iter_mut();
+    for_each_leaf(field, array, &mut |leaf| {
+        chunks.next().expect("each leaf of the field has a chunk").append(leaf, codec)
+    })
 }

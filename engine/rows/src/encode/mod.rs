@@ -10,6 +10,7 @@
 //! its first page, and least and greatest values are taken from the dictionary.
 
 mod bounds;
+mod carried;
 mod choice;
 mod chunk;
 mod codec;
@@ -28,6 +29,7 @@ mod values;
 use arrow::array::RecordBatch;
 use arrow::datatypes::SchemaRef;
 
+pub use carried::CarriedGroup;
 pub use codec::Codec;
 pub use file::{FileEncoder, FileFormat};
 pub use joined::{JoinedFile, footer_to_copy};

@@ -155,7 +155,7 @@ fn put_bytes(out: &mut Vec<u8>, value: &[u8]) {
 }
 
 /// `values` without those at `nulls`. A copy costs less than a call for each run between two nulls.
-fn valid<'a, T: Copy>(values: &'a [T], nulls: Option<&NullBuffer>) -> Cow<'a, [T]> {
+pub(super) fn valid<'a, T: Copy>(values: &'a [T], nulls: Option<&NullBuffer>) -> Cow<'a, [T]> {
     let Some(nulls) = nulls else { return Cow::Borrowed(values) };
     let mut valid = Vec::with_capacity(nulls.len() - nulls.null_count());
     valid.extend(nulls.valid_indices().map(|at| values[at]));

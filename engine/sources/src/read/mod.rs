@@ -21,8 +21,8 @@ use skein_engine_formats::avro::AvroReader;
 use skein_engine_formats::kind::{Container, SelfDescribing};
 use skein_engine_formats::magic::format_of_iceberg_file;
 use skein_engine_formats::orc::OrcReader;
-use skein_engine_formats::parquet::ParquetReader;
 use skein_engine_formats::parquet::audit::Audited;
+use skein_engine_formats::parquet::{Holding, ParquetReader};
 use skein_engine_formats::records::RecordReader;
 use skein_engine_formats::schema::decoding::{DecodeFailure, guarded};
 use skein_engine_formats::schema::file_schema::with_unread_hidden;
@@ -31,6 +31,7 @@ use skein_engine_formats::text::plain::{self, PlainReader};
 use skein_engine_formats::text::{self, BadLine, FieldCheck, Record, TextAccount, TextError, TextReader};
 use skein_engine_rows::batch_size::BatchSizer;
 use skein_engine_rows::dictionaries::{self, TextForm};
+use skein_engine_rows::held::HeldRows;
 use skein_engine_rows::types::source_schema;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Files, Opened};
@@ -432,6 +433,18 @@ impl InputReader {
     /// The parts of a text file that were not read so far.
     pub fn skipped(&mut self) -> Omissions {
         self.decoder.account().map(|account| account.omissions(&self.file.path)).unwrap_or_default()
+    }
+
+    /// Holds the row groups of a Parquet file that can be carried. No batch may have been read.
+    pub fn hold_groups(&mut self, holding: Holding) {
+        if let Some(reader) = self.decoder.as_parquet() {
+            reader.hold_groups(holding);
+        }
+    }
+
+    /// The origin of the last batch, if its row group is held.
+    pub fn take_held(&mut self) -> Option<HeldRows> {
+        self.decoder.as_parquet()?.take_held()
     }
 
     /// Begins to check whether the file can be adopted. No batch may have been read.

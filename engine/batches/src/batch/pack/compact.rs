@@ -17,6 +17,7 @@ use super::merge::merge_all;
 use crate::batch::failures::OrRefused;
 use crate::batch::runs::RunWriter;
 use crate::batch::work::Work;
+use crate::batch::write::known::KnownFiles;
 use crate::batch::write::{Sink, evidence_of_files};
 
 pub(in crate::batch) fn compact(work: &Work<'_>) -> Result<BatchResult, Failure> {
@@ -56,7 +57,7 @@ pub(in crate::batch) fn compact(work: &Work<'_>) -> Result<BatchResult, Failure>
         sink.close_all()?;
     }
     let (files, unsynced) = sink.finish()?;
-    let (found, synced) = unsynced.sync_during(|| evidence_of_files(work, &files));
+    let (found, synced) = unsynced.sync_during(|| evidence_of_files(work, &files, &KnownFiles::new()));
     synced.or_failure("writing data files", &plan.target.location)?;
     let (found, sums) = found?;
     let shares = files.iter().map(|file| FileShare { partition: Vec::new(), sum: sums[&file.location] }).collect();

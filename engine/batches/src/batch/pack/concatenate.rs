@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use skein_engine_catalogs::iceberg::schema::stored_schema;
-use skein_engine_rows::encode::{Codec, FileFormat, JoinedFile, footer_to_copy};
-use skein_engine_storage::failure::{OrFailure, OrInternal, of_error};
+use skein_engine_rows::encode::{FileFormat, JoinedFile, footer_to_copy};
+use skein_engine_storage::failure::{OrFailure, of_error};
 use skein_engine_storage::files::{Unsynced, WantedFile};
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::plan::pack::{Pack, equal_bins};
@@ -13,13 +12,15 @@ use skein_model::problem::Code;
 
 use crate::batch::failures::{open_staged, undecodable};
 use crate::batch::work::{Counters, Work};
-use crate::batch::write::FileNumbers;
+use crate::batch::write::known::{KnownFiles, KnownRows};
+use crate::batch::write::{FileNumbers, file_format};
 
-/// This part's share of the unit's files.
+/// This part's share of the unit's files. `known` gets the rows of the pieces that their writers have proved.
 pub(super) fn concatenate(
     work: &Work<'_>,
     pack: Pack,
     staged: &[&StagedFile],
+    known: &mut KnownFiles,
 ) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
     let target = &work.plan().target;
     let all = pieces_by_file(staged, target.file_bytes);
@@ -31,6 +32,16 @@ pub(super) fn concatenate(
     let own: Vec<Vec<&StagedFile>> = own.map(|(_, pieces)| pieces).collect();
     let mut unsynced = Unsynced::new(work.files);
     let files = join_each(work, &own, FileNumbers::ALL, &mut unsynced)?;
+    for (file, pieces) in files.iter().zip(own) {
+        let mut first_row = 0;
+        for piece in pieces {
+            if let Some(sums) = piece.proven.as_deref().cloned() {
+                let rows = KnownRows { first_row, sums, encoded: Vec::new(), digest: 0 };
+                known.entry(file.location.clone()).or_default().push(rows);
+            }
+            first_row += piece.rows;
+        }
+    }
     Ok((files, unsynced))
 }
 
@@ -42,14 +53,12 @@ pub(super) fn join_each(
     unsynced: &mut Unsynced,
 ) -> Result<Vec<StagedFile>, Failure> {
     let target = &work.plan().target;
-    let format =
-        Codec::new(target.zstd_level).and_then(|codec| FileFormat::new(&stored_schema(work.plan(), target), &codec, 0));
-    let format = format.or_internal("preparing data files")?.of_table(target);
+    let format = file_format(work)?;
     let mut files = Vec::new();
     for pieces in all_pieces {
         let number = numbers.take();
         files.push(match pieces.as_slice() {
-            [only] => (*only).clone(),
+            [only] => StagedFile { proven: None, ..(*only).clone() },
             _ => join(work, &format, pieces, work.path(number)?, unsynced)?,
         });
     }
@@ -88,5 +97,5 @@ fn join(
     let (bytes, content) = sink.finish_into(unsynced).or_failure("writing a data file", &place)?;
     Counters::add(&work.counters.bytes_written, bytes);
     let rows = pieces.iter().map(|piece| piece.rows).sum();
-    Ok(StagedFile { location: place, rows, bytes, content, ..pieces[0].clone() })
+    Ok(StagedFile { location: place, rows, bytes, content, proven: None, ..pieces[0].clone() })
 }

@@ -14,17 +14,19 @@ use skein_model::round::FileShare;
 
 use super::work::{Counters, Work};
 use super::write::evidence_of_files;
+use super::write::known::KnownFiles;
 
 /// Runs a packing batch. Its evidence has only the read-back; the node adds that of the writing batches.
 pub(super) fn pack(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let pack = work.batch()?.pack.ok_or_else(|| internal("packing files", "the batch names no unit"))?;
     let staged = staged_files(work, pack);
+    let mut known = KnownFiles::new();
     let (files, unsynced) = Counters::time(&work.counters.write_micros, || match pack.mode {
-        PackMode::Concatenate => concatenate::concatenate(work, pack, &staged),
+        PackMode::Concatenate => concatenate::concatenate(work, pack, &staged, &mut known),
         PackMode::Regroup => merge::merge(work, pack, &staged),
         PackMode::Keep => Err(internal("packing files", "the unit's files are final")),
     })?;
-    let read_back = || unsynced.sync_during(|| evidence_of_files(work, &files));
+    let read_back = || unsynced.sync_during(|| evidence_of_files(work, &files, &known));
     let (found, synced) = Counters::time(&work.counters.verify_micros, read_back);
     synced.or_failure("writing data files", &work.plan().target.location)?;
     let (evidence, sums) = found?;

@@ -1,5 +1,6 @@
 //! Batches as a whole: small tables through plans that the planner made.
 
+mod carrying;
 mod dictionaries;
 mod failures;
 mod levels;

@@ -11,6 +11,7 @@ use skein_model::plan::{Origin, Plan};
 use skein_model::round::FileId;
 use skein_model::sums::RowSum;
 
+use super::known::KnownFiles;
 use super::layout::Layout;
 use super::rows::{RowPassTotals, add};
 use crate::batch::failures::{OrRefused, refused};
@@ -23,6 +24,8 @@ pub(crate) struct Expected {
     /// The share of each source file in `rows`, without the column that names a row's table, if the batch sums.
     pub(crate) by_file: BTreeMap<u32, RowSum>,
     pub(crate) columns: Columns,
+    /// The row groups that have carried chunks.
+    pub(crate) known: KnownFiles,
 }
 
 impl Expected {
@@ -74,6 +77,7 @@ impl Expecting {
                 rows: RowSum::default(),
                 by_file: BTreeMap::new(),
                 columns: Columns::new(plan.target.columns.len(), plan.checks.min_max),
+                known: KnownFiles::new(),
             },
         })
     }

@@ -1,10 +1,13 @@
 //! A batch that writes every kept row into data files, and reads every file back.
 //!
 //! `rows` makes one pass over the source's rows and decides which are kept. `sink` writes these into files, while `expected` sums
-//! them. `proof` then decodes the files again, and puts both sums into the batch's evidence.
+//! them. `proof` then decodes the files again, and puts both sums into the batch's evidence. `carrying` chooses the column chunks
+//! that are copied instead of being encoded, and `known` proves these by their bytes.
 
+mod carrying;
 mod changed_keys;
 pub(super) mod expected;
+pub(super) mod known;
 pub(super) mod layout;
 mod null_keys;
 pub(super) mod profile;
@@ -16,28 +19,36 @@ pub(super) mod rows;
 mod sink;
 pub(super) mod witness;
 
+use std::sync::mpsc::{Sender, channel};
+
 use arrow::array::RecordBatch;
 use skein_engine_storage::failure::{OrInternal, of_io};
 use skein_engine_storage::files::Unsynced;
 use skein_engine_storage::threads::pipeline;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
-use skein_model::plan::SparkRole;
+use skein_model::evidence::RuleCheck;
 use skein_model::plan::pack::PackMode;
+use skein_model::plan::{Rule, SparkRole};
 use skein_model::round::{FileShare, Partition};
 
+use super::dedup::spill::DistinctHashes;
 use super::runs::RunWriter;
 use super::spark::SparkFiles;
 use super::work::{Counters, Work};
+use carrying::{CarriedRows, Carrier};
 use expected::{Expected, Expecting};
 use layout::Layout;
 use proof::is_summed;
 pub(super) use proof::{evidence_of_files, prove};
 use rows::{RowPass, RowPassTotals};
-pub(super) use sink::{FileNumbers, Sink};
+pub(super) use sink::{FileNumbers, Sink, file_format};
+
+/// Two held row groups of at most this part of the batch's memory may be in it together.
+const OVERLAPPING_GROUP_SHARE: usize = 8;
 
 /// Runs a writing batch.
 pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
-    let Written { files, unsynced, mut passed, expected, partitions, rejects, profiles } = write_files(work)?;
+    let Written { mut files, unsynced, mut passed, expected, partitions, rejects, profiles } = write_files(work)?;
     let counts = std::mem::take(&mut passed.counts);
     let file_sums = expected.file_sums(work.plan(), &passed);
     let verify = || unsynced.sync_during(|| prove(work, &files, passed, expected));
@@ -45,7 +56,10 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     if let Err(error) = synced {
         return Err(of_io("writing data files", &work.path(0)?, &error));
     }
-    let (evidence, sums) = evidence?;
+    let (evidence, read_back::FileSums { own: sums, mut proven }) = evidence?;
+    if work.plan().pack_mode(work.request.batch) == PackMode::Concatenate {
+        files.iter_mut().for_each(|file| file.proven = proven.remove(&file.location).map(Box::new));
+    }
     let share = |(file, partition): (&StagedFile, Partition)| FileShare { partition, sum: sums[&file.location] };
     let follow = partitions.map(|partitions| {
         files.iter().zip(partitions).filter(|(file, _)| sums.contains_key(&file.location)).map(share).collect()
@@ -84,10 +98,27 @@ enum Destination<'a> {
     Spark(SparkFiles<'a>),
 }
 
+/// Kept rows on their way to the thread that writes them.
+struct Passing<'a> {
+    source: &'a Partition,
+    rows: RecordBatch,
+    carried: Option<CarriedRows>,
+    /// Present if the reading thread waits until this is dropped.
+    awaited: Option<Sender<()>>,
+}
+
 impl<'a> Destination<'a> {
-    fn write(&mut self, source: &'a Partition, rows: &RecordBatch) -> Result<(), Failure> {
+    fn write(
+        &mut self,
+        source: &'a Partition,
+        rows: &RecordBatch,
+        carried: Option<CarriedRows>,
+    ) -> Result<(), Failure> {
         match self {
-            Self::Files(sink) => sink.write(rows),
+            Self::Files(sink) => match carried {
+                Some(carried) => sink.carry(rows, carried),
+                None => sink.write(rows),
+            },
             Self::Runs(writer) => writer.write(rows),
             Self::Spark(files) => files.expect(source, rows),
         }
@@ -123,20 +154,49 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     };
     let mut rejects = rejects::RejectsWriter::of(work)?;
     let mut expecting = Expecting::new(work, &layout, summed)?;
-    let (pass, mut profiler) = (RowPass::new(work, summed)?, profile::Profiler::of(plan));
+    let (mut pass, mut profiler) = (RowPass::new(work, summed)?, profile::Profiler::of(plan));
+    let mut carrier = None;
+    if let Destination::Files(sink) = &sink
+        && let Some(format) = sink.format_for_carrying()
+    {
+        carrier = Some(Carrier::new(work, &layout, format)?);
+        pass.holds_groups = true;
+    }
+    let exact = plan.rules.iter().find(|rule| rule.rule == Rule::DropExactDuplicates);
+    // Over several batches, equal rows may be in different ones: the resolving stage has the check then.
+    let exact = exact.filter(|_| work.request.batch.stage.0 == 0 && summed && layout.target_tells_source_apart());
+    let mut told_apart = DistinctHashes::default();
     let mut partitions = plan.follow.as_ref().map(|_| Vec::new());
     let mut open = None::<&Partition>;
-    let read = |send: &mut dyn FnMut((&'a Partition, RecordBatch)) -> Result<(), Failure>| {
+    let read = |send: &mut dyn FnMut(Passing<'a>) -> Result<(), Failure>| {
         let take = |kept: &rows::Kept<'_>| {
             let partition = plan.source.files.partition_at(kept.file as usize);
             expecting.add(work, kept)?;
             let profiled = profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target));
             profiled.or_internal("profiling rows")?;
-            send((partition, kept.target.clone()))
+            if exact.is_some() {
+                told_apart.extend(work, kept.hashes)?;
+            }
+            let carried = match &mut carrier {
+                Some(carrier) => carrier.add(kept, &expecting.expected)?,
+                None => None,
+            };
+            let mut passing = Passing { source: partition, rows: kept.target.clone(), carried, awaited: None };
+            let most_bytes = work.memory() / OVERLAPPING_GROUP_SHARE;
+            if !kept.held.is_some_and(|held| held.is_last() && held.group.chunks.bytes() > most_bytes) {
+                return send(passing);
+            }
+            // A large group is written before the next one is read.
+            let (sender, written) = channel();
+            passing.awaited = Some(sender);
+            send(passing)?;
+            written.iter().for_each(drop);
+            Ok(())
         };
         pass.run_with_rejects(take, |rows| rejects.iter_mut().try_for_each(|writer| writer.write(rows)))
     };
-    let write = |(partition, rows): (&'a Partition, RecordBatch)| {
+    let write = |passing: Passing<'a>| {
+        let Passing { source: partition, rows, carried, awaited } = passing;
         // Rows come partition by partition.
         if let Some(partitions) = &mut partitions
             && let Some(ended) = open.replace(partition).filter(|open| *open != partition)
@@ -144,12 +204,28 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
         {
             partitions.resize(sink.close_all()?, ended.clone());
         }
-        Counters::time(&work.counters.write_micros, || sink.write(partition, &rows))
+        Counters::time(&work.counters.write_micros, || sink.write(partition, &rows, carried))?;
+        drop(awaited);
+        Ok(())
     };
     let mut passed = pipeline(work.threads, read, write)?;
     let rejected = passed.removed.last().map_or(0, |removed| removed.rows.rows);
     let (rejects, check) = rejects.map(|writer| writer.finish(rejected)).transpose()?.unzip();
     passed.checks.extend(check);
+    if let Some(rule) = exact {
+        // The files have exactly these rows if their sums agree.
+        let rows = expecting.expected.rows.rows;
+        let distinct = told_apart.take()?;
+        passed.checks.push(RuleCheck {
+            rule: rule.id.clone(),
+            checked: format!("each of {rows} rows in the files is different from all others of its partition"),
+            holds: distinct == rows,
+            found: format!("{distinct} different rows"),
+        });
+    }
+    if let Destination::Files(sink) = &mut sink {
+        expecting.expected.known = std::mem::take(&mut sink.known);
+    }
     let (files, unsynced) = Counters::time(&work.counters.write_micros, || sink.finish(&mut partitions, open))?;
     Ok(Written {
         files,

@@ -6,13 +6,14 @@ use arrow::error::ArrowError;
 use skein_engine_rows::extremes::Columns;
 use skein_engine_storage::failure::OrInternal;
 use skein_model::data_plane::{Failure, StagedFile};
-use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference};
 use skein_model::plan::{Origin, Plan, Rule};
 use skein_model::sums::Sum128;
 
 use super::expected::Expected;
+use super::known::{self, KnownFiles};
 use super::layout::Layout;
-use super::read_back::{self, Found};
+use super::read_back::{self, FileSums, Found};
 use super::rows::RowPassTotals;
 use crate::batch::input::Readings;
 use crate::batch::work::Work;
@@ -23,41 +24,34 @@ pub(crate) fn is_summed(work: &Work<'_>) -> bool {
     plan.checks.batch_checksum || plan.checks.final_checksum || plan.follow.is_some()
 }
 
-/// Reads the files back. Returns the batch's evidence, and the sum of each file of a followed table.
+/// Reads the files back. Returns the batch's evidence, and what was found in each file.
 pub(crate) fn prove(
     work: &Work<'_>,
     files: &[StagedFile],
-    mut passed: RowPassTotals<'_>,
+    passed: RowPassTotals<'_>,
     expected: Expected,
-) -> Result<(BatchEvidence, BTreeMap<String, Sum128>), Failure> {
+) -> Result<(BatchEvidence, FileSums), Failure> {
     let plan = work.plan();
     let summed = is_summed(work);
     let layout = Layout::of(plan);
-    let exact = plan.rules.iter().find(|rule| rule.rule == Rule::DropExactDuplicates);
-    // Over several batches, equal rows may be in different ones: the resolving stage has the check then.
-    let exact = exact.filter(|_| work.request.batch.stage.0 == 0 && summed && layout.target_tells_source_apart());
     if plan.defers_read_back(work.request.batch) {
-        return Ok((evidence(work, passed, &expected, Found::nothing(work), None)?, BTreeMap::new()));
+        // Only this batch knows the sums of its carried chunks.
+        let mut sums = FileSums::default();
+        for file in files {
+            if let Some(known) = expected.known.get(&file.location) {
+                sums.proven.insert(file.location.clone(), known::read_back(work, file, known, &layout)?);
+            }
+        }
+        return Ok((evidence(work, passed, &expected, Found::nothing(work), None)?, sums));
     }
     let mut found = if summed || plan.checks.nulls || plan.checks.min_max {
-        read_back::read_back(work, files, &layout, summed, exact.is_some())?
+        read_back::read_back(work, files, &expected.known, &layout)?
     } else {
         read_back::count(work, files, &expected)?
     };
-    if let (Some(rule), Some(distinct)) = (exact, found.distinct) {
-        passed.checks.push(RuleCheck {
-            rule: rule.id.clone(),
-            checked: format!(
-                "each of {} rows in the files is different from all others of its partition",
-                found.rows.rows
-            ),
-            holds: distinct == found.rows.rows,
-            found: format!("{distinct} different rows"),
-        });
-    }
     let differs = summed && (expected.rows != found.rows || expected.lossless != found.lossless);
     let first_difference = if differs { read_back::first_difference(work, files, &layout)? } else { None };
-    let sums = std::mem::take(&mut found.file_sums);
+    let sums = std::mem::take(&mut found.files);
     Ok((evidence(work, passed, &expected, found, first_difference)?, sums))
 }
 
@@ -65,9 +59,10 @@ pub(crate) fn prove(
 pub(crate) fn evidence_of_files(
     work: &Work<'_>,
     files: &[StagedFile],
+    known: &KnownFiles,
 ) -> Result<(BatchEvidence, BTreeMap<String, Sum128>), Failure> {
     let summed = is_summed(work);
-    let found = read_back::read_back(work, files, &Layout::of(work.plan()), summed, false)?;
+    let found = read_back::read_back(work, files, known, &Layout::of(work.plan()))?;
     let columns = work.plan().target.columns.iter().zip(found.columns.nulls);
     let columns = columns.map(|(column, nulls_found)| ColumnEvidence {
         column: column.name.clone(),
@@ -81,7 +76,7 @@ pub(crate) fn evidence_of_files(
         summed,
         ..BatchEvidence::default()
     };
-    Ok((evidence, found.file_sums))
+    Ok((evidence, found.files.own))
 }
 
 /// Joins what the pass has seen with the sums of the rows before and after they were written.

@@ -19,13 +19,15 @@ use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::threads::{map_on_threads, pipeline};
 use skein_model::data_plane::{Failure, FileReading, StagedFile, StagedKind};
 use skein_model::evidence::{Difference, DifferenceKind};
+use skein_model::plan::carried::ProvenRows;
 use skein_model::sums::{RowSum, Sum128};
 
 use super::expected::Expected;
+use super::known::{self, KnownFiles};
 use super::layout::Layout;
+use super::proof::is_summed;
 use super::rows::{RowPass, add};
 use super::witness::WitnessRows;
-use crate::batch::dedup::spill::DistinctHashes;
 use crate::batch::failures::{OrRefused, changed, open_staged, undecodable};
 use crate::batch::runs::run_file::RunFile;
 use crate::batch::work::{Counters, Work};
@@ -35,12 +37,18 @@ pub(crate) struct Found<'a> {
     pub(crate) lossless: RowSum,
     pub(crate) rows: RowSum,
     pub(crate) columns: Columns,
-    /// Rows that differ from all others of their partition in the source's columns, where that was asked.
-    pub(crate) distinct: Option<u64>,
     /// What the legacy engine must come to, where it is asked about the new table.
     pub(crate) witness: Option<WitnessRows<'a>>,
-    /// The sum of each file of a followed table, by its location.
-    pub(crate) file_sums: BTreeMap<String, Sum128>,
+    pub(crate) files: FileSums,
+}
+
+/// What was found in each file, by its location.
+#[derive(Debug, Default)]
+pub(crate) struct FileSums {
+    /// The own sum of each file of a followed table.
+    pub(crate) own: BTreeMap<String, Sum128>,
+    /// The files that have known rows.
+    pub(crate) proven: BTreeMap<String, ProvenRows>,
 }
 
 impl<'a> Found<'a> {
@@ -51,10 +59,17 @@ impl<'a> Found<'a> {
             lossless: RowSum::default(),
             rows: RowSum::default(),
             columns: Columns::new(plan.target.columns.len(), plan.checks.min_max),
-            distinct: None,
             witness: WitnessRows::of_table(work),
-            file_sums: BTreeMap::new(),
+            files: FileSums::default(),
         }
+    }
+
+    /// Adds the sums and nulls of a whole file, and returns its own sum.
+    fn add(&mut self, file: &ProvenRows) -> u128 {
+        self.rows.merge(&file.rows);
+        self.lossless.merge(&file.lossless);
+        self.columns.nulls.iter_mut().zip(&file.nulls).for_each(|(all, nulls)| *all += nulls);
+        file.own.0
     }
 }
 
@@ -81,14 +96,14 @@ struct FileSummer<'a> {
 }
 
 impl<'a> FileSummer<'a> {
-    fn new(work: &Work<'_>, layout: &'a Layout, summed: bool) -> Result<Self, Failure> {
+    fn new(work: &Work<'_>, layout: &'a Layout) -> Result<Self, Failure> {
         let target = &work.plan().target;
         let schema = writer_schema(target);
         let hasher = |columns: &[usize]| RowHasher::new(&schema, columns).or_refused(work);
         let evolved = EvolvedHasher::new(&schema, &target.field_ids()).or_refused(work)?;
         Ok(Self {
             layout,
-            summed,
+            summed: is_summed(work),
             lossless: hasher(&layout.lossless_target)?,
             target: hasher(&layout.target)?,
             evolved: Some(evolved).filter(EvolvedHasher::has_added),
@@ -122,31 +137,40 @@ impl<'a> FileSummer<'a> {
     }
 }
 
-/// Decodes all files. `telling_apart`: counts how many rows are different, too.
+/// Whether a plan is proved by sums and counts of nulls alone, which are all that is known of rows that are not decoded.
+fn needs_only_sums(work: &Work<'_>) -> bool {
+    !work.plan().checks.min_max && WitnessRows::of_table(work).is_none()
+}
+
+/// Reads all files, and decodes all their rows but the `known` ones.
 pub(crate) fn read_back<'a>(
     work: &Work<'a>,
     files: &[StagedFile],
+    known: &KnownFiles,
     layout: &Layout,
-    summed: bool,
-    telling_apart: bool,
 ) -> Result<Found<'a>, Failure> {
-    let plan = work.plan();
-    let mut summer = FileSummer::new(work, layout, summed)?;
-    let mut found = Found { distinct: telling_apart.then_some(0), ..Found::nothing(work) };
-    let needs_only_sums = !telling_apart && !plan.checks.min_max && found.witness.is_none();
-    // Equal rows have equal partitions: what is told apart is held for one partition at a time.
-    let mut ordered: Vec<&StagedFile> = files.iter().collect();
-    ordered.sort_by_cached_key(|file| serde_json::Value::Array(file.partition.clone()).to_string());
-    let mut told_apart = DistinctHashes::default();
-    let ahead = work.files.reading(ordered.iter().map(|file| WantedFile::whole(&file.location, file.bytes)));
+    let mut summer = FileSummer::new(work, layout)?;
+    let mut found = Found::nothing(work);
+    let needs_only_sums = needs_only_sums(work);
+    let ahead = work.files.reading(files.iter().map(|file| WantedFile::whole(&file.location, file.bytes)));
     let reading = Work { files: &ahead, ..*work };
-    for (at, file) in ordered.iter().enumerate() {
+    for file in files {
         let mut own = 0_u128;
-        let mut batches: Batches<'_> = match file.kind {
-            StagedKind::Runs => rows_of(&reading, file)?,
+        let mut batches: Batches<'_> = match (file.kind, known.get(&file.location)) {
+            (StagedKind::Runs, _) => rows_of(&reading, file)?,
+            (_, Some(known)) if needs_only_sums => {
+                let proven = known::read_back(&reading, file, known, layout)?;
+                own = found.add(&proven);
+                found.files.proven.insert(file.location.clone(), proven);
+                Box::new(std::iter::empty())
+            }
             _ => match Reading::at(&reading, &file.location)? {
                 opened if needs_only_sums && opened.is_divisible() => {
-                    own = sum_row_groups(&opened, layout, summed, &mut found)?;
+                    let mut all = ProvenRows::default();
+                    for group in opened.map_row_groups(|group| sum_batches(work, group, layout))? {
+                        add_sums(&mut all, &group);
+                    }
+                    own = found.add(&all);
                     Box::new(std::iter::empty())
                 }
                 opened => Box::new(opened.comparing_with(file)),
@@ -159,40 +183,39 @@ pub(crate) fn read_back<'a>(
                 witness.add(work, &batch)?;
             }
             own = own.wrapping_add(summer.add(work, &batch, &mut found)?);
-            if telling_apart { told_apart.extend(work, &summer.hashes) } else { Ok(()) }
+            Ok(())
         })?;
-        if plan.follow.is_some() {
-            found.file_sums.insert(file.location.clone(), Sum128(own));
-        }
-        if ordered.get(at + 1).is_none_or(|next| next.partition != file.partition) {
-            let distinct = told_apart.take()?;
-            found.distinct = found.distinct.map(|sum| sum + distinct);
+        if work.plan().follow.is_some() {
+            found.files.own.insert(file.location.clone(), Sum128(own));
         }
     }
     Counters::add(&work.counters.rows_read_back, found.rows.rows);
     Ok(found)
 }
 
-/// Adds the sums and nulls of a file to `found`, with the batch's threads. Returns the file's own sum.
-fn sum_row_groups(file: &Reading<'_>, layout: &Layout, summed: bool, found: &mut Found<'_>) -> Result<u128, Failure> {
-    let work = file.work;
-    let groups = file.map_row_groups(|group| {
-        let mut summer = FileSummer::new(work, layout, summed)?;
-        let mut found = Found::nothing(work);
-        let mut own = 0_u128;
-        for batch in group {
-            own = own.wrapping_add(summer.add(work, &batch?, &mut found)?);
-        }
-        Ok((found.rows, found.lossless, found.columns.nulls, own))
-    })?;
-    let mut sum = 0_u128;
-    for (rows, lossless, nulls, own) in groups {
-        found.rows.merge(&rows);
-        found.lossless.merge(&lossless);
-        found.columns.nulls.iter_mut().zip(nulls).for_each(|(all, nulls)| *all += nulls);
-        sum = sum.wrapping_add(own);
+/// The sums and nulls of some rows of a data file.
+pub(super) fn sum_batches(
+    work: &Work<'_>,
+    batches: impl Iterator<Item = Result<RecordBatch, Failure>>,
+    layout: &Layout,
+) -> Result<ProvenRows, Failure> {
+    let mut summer = FileSummer::new(work, layout)?;
+    let mut found = Found::nothing(work);
+    let mut own = Sum128(0);
+    for batch in batches {
+        own.0 = own.0.wrapping_add(summer.add(work, &batch?, &mut found)?);
     }
-    Ok(sum)
+    Ok(ProvenRows { rows: found.rows, lossless: found.lossless, nulls: found.columns.nulls, own, groups: Sum128(0) })
+}
+
+/// Adds further rows of the same file.
+pub(super) fn add_sums(all: &mut ProvenRows, more: &ProvenRows) {
+    all.rows.merge(&more.rows);
+    all.lossless.merge(&more.lossless);
+    all.nulls.resize(all.nulls.len().max(more.nulls.len()), 0);
+    all.nulls.iter_mut().zip(&more.nulls).for_each(|(all, nulls)| *all += nulls);
+    all.own.0 = all.own.0.wrapping_add(more.own.0);
+    all.groups.0 = all.groups.0.wrapping_add(more.groups.0);
 }
 
 /// Counts the rows by the files' footers, for plans that want no more.
@@ -304,6 +327,19 @@ impl<'a> Reading<'a> {
         Ok(Self { work, place, reader, opened, footer_rows, written: None })
     }
 
+    pub(super) fn selection(&self) -> &ParquetSelection {
+        self.reader.selection()
+    }
+
+    pub(super) fn opened(&self) -> &Opened {
+        &self.opened
+    }
+
+    /// The failure for a file that is not what was written.
+    pub(super) fn changed(&self, why: impl std::fmt::Display) -> Failure {
+        undecodable(self.work.plan(), self.place, &self.opened, why)
+    }
+
     /// Whether several threads can read it. An object is downloaded and hashed in one pass from its start to its end.
     pub(crate) fn is_divisible(&self) -> bool {
         self.work.threads > 1 && self.opened.stat().is_none() && self.reader.selection().groups.len() > 1
@@ -333,11 +369,10 @@ impl<'a> Reading<'a> {
         self
     }
 
-    fn compare_bytes(&mut self) -> Result<(), Failure> {
+    pub(super) fn compare_bytes(&mut self) -> Result<(), Failure> {
         let Some((written, stat)) = self.written.take().zip(self.opened.stat()) else { return Ok(()) };
-        let differs = |why: &str| undecodable(self.work.plan(), self.place, &self.opened, why);
-        if self.opened.hash().map_err(|error| differs(&error.to_string()))? != (written.bytes, written.content) {
-            return Err(differs("the store has other bytes than were written"));
+        if self.opened.hash().map_err(|error| self.changed(error))? != (written.bytes, written.content) {
+            return Err(self.changed("the store has other bytes than were written"));
         }
         let reading = FileReading::Read { stamp: Identity::from(stat.clone()).stamp(), rows: None };
         self.work.counters.readings().insert(written.location.clone(), reading);
@@ -353,6 +388,6 @@ impl Iterator for Reading<'_> {
             return Some(Err(stopped));
         }
         let Some(batch) = self.reader.next_batch().transpose() else { return self.compare_bytes().err().map(Err) };
-        Some(batch.map_err(|error| undecodable(self.work.plan(), self.place, &self.opened, error)))
+        Some(batch.map_err(|error| self.changed(error)))
     }
 }

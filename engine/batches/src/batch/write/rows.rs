@@ -13,6 +13,7 @@ use arrow::compute::{filter_record_batch, not};
 use arrow::error::ArrowError;
 use skein_engine_rows::checksum::{RowComparer, RowHasher, SparkHasher};
 use skein_engine_rows::dictionaries::TextForm;
+use skein_engine_rows::held::HeldRows;
 use skein_engine_rows::transform::{BrokenRows, Transform, unbroken};
 use skein_engine_sources::BadLine;
 use skein_engine_storage::failure::{OrInternal, internal};
@@ -43,6 +44,8 @@ pub(crate) struct Kept<'a> {
     pub(crate) hashes: &'a [u128],
     /// The target's columns.
     pub(crate) target: &'a RecordBatch,
+    /// The origin of the record batch, with all of its rows, if its row group is held.
+    pub(crate) held: Option<&'a HeldRows>,
     /// The position of their source file in the plan.
     pub(crate) file: u32,
 }
@@ -63,6 +66,8 @@ pub(crate) struct RowPass<'a> {
     transform: Transform,
     removal: Removal,
     summed: bool,
+    /// Whether the row groups that can be carried are held.
+    pub(super) holds_groups: bool,
     hasher: RowHasher,
     spark: Option<(SparkHasher, SparkSum)>,
     witness: Option<WitnessRows<'a>>,
@@ -126,6 +131,7 @@ impl<'a> RowPass<'a> {
             transform,
             removal,
             summed,
+            holds_groups: false,
             hasher,
             spark,
             witness: WitnessRows::of_source(work),
@@ -156,13 +162,18 @@ impl<'a> RowPass<'a> {
         // The filter's expression is typed for plain texts.
         let texts = if self.transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
         let mut sources = Sources::new(self.work, texts)?;
+        if self.holds_groups {
+            // The search for duplicates leaves only a part of the memory.
+            let share = if matches!(self.removal, Removal::Here(_)) { 2 } else { 1 };
+            sources.hold_groups(self.work.request.memory_bytes / share)?;
+        }
         while let Some(input) = sources.next_input()? {
             let (source, kept, rejected) = (self.source, self.kept, self.rejected);
             let removed = self.removed.clone();
             let file = match input {
                 Input::Rows(batch, place) => {
                     self.begin(place, batch.num_rows(), texts)?;
-                    self.pass(&batch, place, &mut take, &mut reject)?;
+                    self.pass(&batch, place, sources.take_held().as_ref(), &mut take, &mut reject)?;
                     place.file
                 }
                 Input::BadLines(file, lines) => {
@@ -233,6 +244,7 @@ impl<'a> RowPass<'a> {
         &mut self,
         batch: &RecordBatch,
         place: Place,
+        held: Option<&HeldRows>,
         take: &mut impl FnMut(&Kept<'_>) -> Result<(), Failure>,
         reject: &mut impl FnMut(&Rejected) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
@@ -292,7 +304,7 @@ impl<'a> RowPass<'a> {
         if kept.num_rows() == 0 {
             return Ok(());
         }
-        take(&Kept { source: kept, hashes: &self.hashes, target: &target, file: place.file })
+        take(&Kept { source: kept, hashes: &self.hashes, target: &target, held, file: place.file })
     }
 
     /// Gives the `broken` rows of `kept` to `reject`, and returns the mask of the others. `numbers` has the position of each row of `kept` in the

@@ -26,6 +26,8 @@ use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::plan::PlanTarget;
 use skein_model::problem::Code;
 
+use super::carrying::CarriedRows;
+use super::known::KnownFiles;
 use crate::batch::sorter::Sorter;
 use crate::batch::work::{Counters, Work, is_uniform};
 
@@ -81,6 +83,8 @@ pub(crate) struct Sink<'a> {
     numbers: FileNumbers,
     done: Vec<(u32, StagedFile)>,
     unsynced: Unsynced,
+    /// The row groups that have carried chunks.
+    pub(super) known: KnownFiles,
 }
 
 struct OpenFile {
@@ -152,7 +156,35 @@ impl<'a> Sink<'a> {
             numbers: FileNumbers::ALL,
             done: Vec::new(),
             unsynced: Unsynced::new(work.files),
+            known: KnownFiles::new(),
         })
+    }
+
+    /// The format of its files, if they can take whole row groups of the source.
+    pub(super) fn format_for_carrying(&self) -> Option<FileFormat> {
+        (self.uniform && self.sorter.is_none() && self.codec.is_level_free()).then(|| self.format.clone())
+    }
+
+    /// Writes the next rows of a carried row group.
+    pub(super) fn carry(&mut self, batch: &RecordBatch, rows: CarriedRows) -> Result<(), Failure> {
+        let mut partition = Vec::new();
+        if let Some(partitioner) = &self.partitioner {
+            let first = dictionaries::unpack_batch(&batch.slice(0, 1)).or_internal("telling partitions apart")?;
+            partition.extend(partitioner.split(&first)?.into_iter().flat_map(|part| part.partition));
+        }
+        let mut file = self.file_of(name_of(&partition), partition.clone())?;
+        let group_bytes = rows.group.held.chunks.bytes();
+        if rows.first_row == 0 && (file.encoder.bytes() + group_bytes) as u64 > self.most_file_bytes() {
+            self.close(file)?;
+            file = self.create(name_of(&partition), partition)?;
+        }
+        let carried = file.encoder.carry(batch, &rows.group, rows.first_row, &mut self.format, &mut self.codec);
+        if let Some((fingerprint, mut known)) = carried.map_err(|error| broken(&file.place, &error))?.zip(rows.known) {
+            known.first_row = file.encoder.rows() - known.sums.rows.rows;
+            known.sums.groups.0 = fingerprint;
+            self.known.entry(file.place.clone()).or_default().push(known);
+        }
+        self.put_back(file, batch.num_rows())
     }
 
     /// Writes `batch`, or keeps it for later.
@@ -268,28 +300,40 @@ impl<'a> Sink<'a> {
 
     /// Appends `batch` to the open file of its partition, or to a new one.
     fn write_to(&mut self, name: String, partition: Vec<Value>, batch: &RecordBatch) -> Result<(), Failure> {
-        let mut file = match self.open.iter().position(|file| file.name == name) {
-            Some(at) => self.open.remove(at),
-            None => {
-                // With uniform files a partition is over when another begins: their inputs are sorted.
-                let most = if self.uniform || self.is_ordered { 1 } else { MAX_OPEN };
-                if self.open.len() >= most {
-                    let oldest = self.open.remove(0);
-                    self.close(oldest)?;
-                }
-                self.create(name, partition)?
-            }
-        };
+        let mut file = self.file_of(name, partition)?;
         file.encoder.write(batch, &mut self.format, &mut self.codec).map_err(|error| broken(&file.place, &error))?;
-        self.rows_left = self.rows_left.map(|left| left.saturating_sub(batch.num_rows() as u64));
+        self.put_back(file, batch.num_rows())
+    }
+
+    /// Takes the open file of a partition out of the list, or creates one.
+    fn file_of(&mut self, name: String, partition: Vec<Value>) -> Result<OpenFile, Failure> {
+        if let Some(at) = self.open.iter().position(|file| file.name == name) {
+            return Ok(self.open.remove(at));
+        }
+        // With uniform files a partition is over when another begins: their inputs are sorted.
+        let most = if self.uniform || self.is_ordered { 1 } else { MAX_OPEN };
+        if self.open.len() >= most {
+            let oldest = self.open.remove(0);
+            self.close(oldest)?;
+        }
+        self.create(name, partition)
+    }
+
+    /// Keeps or closes a file that has just got so many `rows`.
+    fn put_back(&mut self, file: OpenFile, rows: usize) -> Result<(), Failure> {
+        self.rows_left = self.rows_left.map(|left| left.saturating_sub(rows as u64));
         if self.is_full(&file) { self.close(file) } else { self.keep(file) }
     }
 
-    /// A file takes the batch's last rows too, if they would make a small one.
+    /// A file takes the batch's last rows too, if they would make a small one. It never ends within a carried row group.
     fn is_full(&self, file: &OpenFile) -> bool {
         let bytes = file.encoder.bytes() as u64;
         let is_end_near = self.rows_left.is_some_and(|left| left < file.encoder.rows() / 2);
-        bytes >= self.file_bytes && (!is_end_near || bytes >= self.file_bytes / 2 * 3)
+        bytes >= self.file_bytes && (!is_end_near || bytes >= self.most_file_bytes()) && !file.encoder.is_carrying()
+    }
+
+    fn most_file_bytes(&self) -> u64 {
+        self.file_bytes / 2 * 3
     }
 
     fn keep(&mut self, file: OpenFile) -> Result<(), Failure> {
@@ -334,6 +378,14 @@ impl<'a> Sink<'a> {
         ));
         Ok(())
     }
+}
+
+/// The format of the data files of the plan's table, for code that encodes no page.
+pub(crate) fn file_format(work: &Work<'_>) -> Result<FileFormat, Failure> {
+    let target = &work.plan().target;
+    let format =
+        Codec::new(target.zstd_level).and_then(|codec| FileFormat::new(&stored_schema(work.plan(), target), &codec, 0));
+    Ok(format.or_internal("preparing data files")?.of_table(target))
 }
 
 /// A table of rejects has other columns.
