@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use arrow::datatypes::TimeUnit;
+use parquet::schema::types::SchemaDescPtr;
 use skein_model::omission::Omission;
 
 use crate::schema::avro_schema;
@@ -41,6 +42,36 @@ pub struct Tail {
     pub long_times: Vec<String>,
     /// The other columns and types that the file declares and that reading does not keep.
     pub omissions: Vec<Omission>,
+    /// The column chunks of all files that it stands for.
+    pub chunks: ChunkBytes,
+}
+
+/// The compressed bytes of the column chunks of Parquet files with the same columns.
+#[derive(Debug, Clone, Default)]
+pub struct ChunkBytes {
+    /// The columns as they are stored. Absent for other formats.
+    pub stored: Option<SchemaDescPtr>,
+    /// All chunks together.
+    pub all: u64,
+    /// By top-level column, the chunks whose codec and encodings allow carrying them. Later columns have none.
+    pub carriable: Vec<u64>,
+}
+
+impl ChunkBytes {
+    /// Adds carriable bytes of one column.
+    pub(crate) fn add_carriable(&mut self, column: usize, bytes: u64) {
+        self.carriable.resize(self.carriable.len().max(column + 1), 0);
+        self.carriable[column] = self.carriable[column].saturating_add(bytes);
+    }
+
+    /// Adds the chunks of further files.
+    pub fn merge(&mut self, other: Self) {
+        self.stored = self.stored.take().or(other.stored);
+        self.all = self.all.saturating_add(other.all);
+        for (column, bytes) in other.carriable.into_iter().enumerate() {
+            self.add_carriable(column, bytes);
+        }
+    }
 }
 
 impl Tail {
@@ -59,10 +90,11 @@ impl Tail {
             durations: Vec::new(),
             long_times: Vec::new(),
             omissions: Vec::new(),
+            chunks: ChunkBytes::default(),
         }
     }
 
-    /// Whether the two differ only in how many rows they have, and both or neither are empty.
+    /// Whether the two differ only in how many rows and bytes they have, and both or neither are empty.
     pub fn is_like(&self, other: &Self) -> bool {
         let Self {
             files: _,
@@ -76,6 +108,7 @@ impl Tail {
             durations,
             long_times,
             omissions,
+            chunks: _,
         } = self;
         (*rows == 0) == (other.rows == 0)
             && (calendar, events, unadoptable) == (&other.calendar, &other.events, &other.unadoptable)

@@ -19,6 +19,7 @@ pub(super) struct Seen {
     pub(super) absent_columns: BTreeMap<String, FilePositions>,
     pub(super) deferred: Option<String>,
     pub(super) misread: BTreeMap<String, Vec<skein_model::round::Partition>>,
+    pub(super) carriable: skein_model::inspection::CarriableChunks,
 }
 
 impl Seen {

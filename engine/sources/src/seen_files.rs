@@ -196,6 +196,10 @@ impl Tails {
                     Ok(mut tail) => {
                         file.rows = Some(tail.rows);
                         file.row_groups = std::mem::take(&mut tail.row_groups);
+                        if tail.chunks.stored.is_none() {
+                            // An Iceberg table can have ORC or Avro beside Parquet, and none of that is carried.
+                            tail.chunks.all = file.bytes;
+                        }
                         kind = all.add(tail, &file.path);
                     }
                     Err(DecodeFailure::Io(error)) => findings.add(unreadable(path, &error)),
@@ -213,7 +217,10 @@ impl Tails {
         let mut recent = (0..self.known.len()).rev().take(COMPARED_KINDS);
         let kind = recent.find(|kind| self.known[*kind].is_like(&tail)).unwrap_or(self.known.len());
         match self.known.get_mut(kind) {
-            Some(known) => known.files += 1,
+            Some(known) => {
+                known.files += 1;
+                known.chunks.merge(tail.chunks);
+            }
             None => {
                 self.known.push(tail);
                 self.first_paths.push(path.to_owned());

@@ -19,7 +19,7 @@ use super::{intact, joined, long_times, old_schema, portable};
 use crate::schema::calendar::{REFORM_DAY, WriterCalendar};
 use crate::schema::decoding::{DecodeFailure, conflict, damaged, guarded};
 use crate::schema::file_schema::FileSchema;
-use crate::tail::{MAX_SHARED_SCHEMAS, Tail};
+use crate::tail::{ChunkBytes, MAX_SHARED_SCHEMAS, Tail};
 
 impl From<ParquetError> for DecodeFailure {
     fn from(error: ParquetError) -> Self {
@@ -39,16 +39,16 @@ impl From<ParquetError> for DecodeFailure {
 pub struct Shapes(Vec<(SchemaDescPtr, Arc<FileSchema>)>);
 
 impl Shapes {
-    fn shared(&mut self, schema: SchemaDescPtr) -> Result<Arc<FileSchema>, DecodeFailure> {
-        if let Some((_, known)) = self.0.iter().rev().find(|(known, _)| known.root_schema() == schema.root_schema()) {
-            return Ok(Arc::clone(known));
+    fn shared(&mut self, schema: SchemaDescPtr) -> Result<(SchemaDescPtr, Arc<FileSchema>), DecodeFailure> {
+        if let Some(known) = self.0.iter().rev().find(|(known, _)| known.root_schema() == schema.root_schema()) {
+            return Ok(known.clone());
         }
         let columns = guarded(|| FileSchema::of(&schema)).map(|columns| columns.with_marks(&schema));
         let columns = Arc::new(columns.map_err(conflict)?);
         if self.0.len() < MAX_SHARED_SCHEMAS {
-            self.0.push((schema, Arc::clone(&columns)));
+            self.0.push((Arc::clone(&schema), Arc::clone(&columns)));
         }
-        Ok(columns)
+        Ok((schema, columns))
     }
 }
 
@@ -68,7 +68,7 @@ pub fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
     let row_groups: Vec<u64> =
         groups.collect::<Result<_, _>>().map_err(|_| damaged("a row group has a negative number of rows"))?;
     let about = metadata.file_metadata();
-    let schema = shapes.shared(about.schema_descr_ptr())?;
+    let (stored, schema) = shapes.shared(about.schema_descr_ptr())?;
     let calendar = WriterCalendar::of_footer(about);
     let unadoptable = match portable::obstacle(&metadata, &schema.fields) {
         None => guarded(|| julian_days(&file, &metadata, &calendar))?,
@@ -76,7 +76,20 @@ pub fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
     };
     let Declared { omissions, durations } = Declared::of(about);
     let long_times = guarded(|| long_times::columns(&file, &metadata))?;
-    Ok(Tail { unadoptable, durations, long_times, omissions, ..Tail::of_groups(row_groups, schema, calendar) })
+    let chunks = chunk_bytes(&metadata, stored);
+    Ok(Tail { unadoptable, durations, long_times, omissions, chunks, ..Tail::of_groups(row_groups, schema, calendar) })
+}
+
+fn chunk_bytes(metadata: &ParquetMetaData, stored: SchemaDescPtr) -> ChunkBytes {
+    let mut found = ChunkBytes::default();
+    for (leaf, chunk) in metadata.row_groups().iter().flat_map(|group| group.columns().iter().enumerate()) {
+        let bytes = u64::try_from(chunk.compressed_size()).unwrap_or(0);
+        found.all = found.all.saturating_add(bytes);
+        if portable::may_be_carried(chunk) {
+            found.add_carriable(stored.get_column_root_idx(leaf), bytes);
+        }
+    }
+    ChunkBytes { stored: Some(stored), ..found }
 }
 
 fn julian_days(

@@ -2,7 +2,7 @@
 
 use arrow::datatypes::{DataType as ArrowType, Field, Fields};
 use parquet::arrow::{ARROW_SCHEMA_META_KEY, parquet_to_arrow_schema};
-use parquet::basic::{Compression, ConvertedType, Encoding, LogicalType, Repetition, Type as PhysicalType};
+use parquet::basic::{Compression, ConvertedType, Encoding, LogicalType, PageType, Repetition, Type as PhysicalType};
 use parquet::file::metadata::{ColumnChunkMetaData, FileMetaData, ParquetMetaData};
 use parquet::schema::types::{Type, TypePtr};
 
@@ -48,6 +48,15 @@ pub(super) fn has_known_encodings(chunk: &ColumnChunkMetaData) -> bool {
     chunk.encodings().all(|one| is_for_values(one) || matches!(one, Encoding::RLE | Encoding::BIT_PACKED))
         && (chunk.num_values() == 0 || chunk.encodings().any(is_for_values))
         && chunk.page_encoding_stats_mask().is_none_or(|pages| pages.encodings().all(is_for_values))
+}
+
+/// Whether the footer's entry allows carrying a chunk into a new file.
+pub(super) fn may_be_carried(chunk: &ColumnChunkMetaData) -> bool {
+    let mut pages = chunk.page_encoding_stats().into_iter().flatten();
+    matches!(chunk.compression(), Compression::ZSTD(_))
+        && chunk.file_path().is_none_or(str::is_empty)
+        && has_known_encodings(chunk)
+        && pages.all(|counted| counted.page_type != PageType::DATA_PAGE_V2)
 }
 
 fn is_standard(field: &TypePtr) -> bool {

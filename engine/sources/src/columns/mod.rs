@@ -3,6 +3,7 @@
 //! In: descriptions, tails. Out: [`SourceColumn`]s; every difference as a problem or a note.
 //! Not here: the order of text files' columns (`column_order`).
 
+pub(crate) mod carriable;
 pub(super) mod parquet_types;
 pub(crate) mod uniting;
 pub(crate) mod unread;

@@ -158,6 +158,7 @@ impl<'a> DeltaTable<'a> {
             });
         }
         seen.files = files.with_vectors();
+        seen.carriable = crate::columns::carriable::chunks(&definition.columns, &tails.known);
         seen.columns = definition.columns;
         let format = DeltaFormat { partition_values: files.partition_values, ..definition.format };
         seen.format = Some(SourceFormat::Delta(format));

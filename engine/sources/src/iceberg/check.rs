@@ -13,12 +13,12 @@ use skein_engine_formats::schema::adapted::Adapted;
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::schema::file_schema::FileSchema;
 use skein_engine_formats::schema::reading::Reading;
-use skein_model::ids::TableName;
+use skein_model::inspection::Inspection;
 use skein_model::note::{AbsentValue, IcebergNote};
 use skein_model::omission::Omission;
 use skein_model::problem::Code;
 use skein_model::source::FilePositions;
-use skein_model::source::{IcebergField, IcebergFormat, SourceFiles};
+use skein_model::source::{IcebergField, IcebergFormat};
 
 use super::data_files::{DataFiles, Promised};
 use super::table::Table;
@@ -48,21 +48,21 @@ struct Differences {
     unmatched: Vec<Omission>,
 }
 
-/// Reads the footers of `files` and compares; `format` gets the values of partitions for columns that files lack.
+/// Reads the footers of `files` into `inspection`, and compares; `format` gets the values of partitions for columns that files lack.
 pub(super) fn files(
     table: &Table,
     files: &mut DataFiles,
     roots: &Roots,
-    dataset: &TableName,
+    inspection: &mut Inspection,
     format: &mut IcebergFormat,
     findings: &mut Findings,
-) -> (SourceFiles, std::collections::BTreeMap<String, FilePositions>) {
+) {
     let formats: Vec<SelfDescribing> = files.promised.iter().map(|promised| promised.stored_as).collect();
     format.has_orc_or_avro = formats.iter().any(|stored_as| *stored_as != SelfDescribing::Parquet);
     let tails = Tails::read_iceberg(roots.places(), &formats, &mut files.listing, findings);
     let listing = &files.listing;
     let doubtful = copies::doubtful(table, files, &tails);
-    copies::replace_differing(table, &doubtful, roots.places(), dataset, format, findings);
+    copies::replace_differing(table, &doubtful, roots.places(), &inspection.dataset, format, findings);
     let mut met: HashMap<(*const FileSchema, SelfDescribing, Vec<String>), Differences> = HashMap::new();
     let mut absent = Absent::default();
     let mut null_in = std::collections::BTreeMap::<String, FilePositions>::new();
@@ -113,7 +113,9 @@ pub(super) fn files(
             is_replaced,
         });
     }
-    (files.listed(), null_in)
+    inspection.files = files.listed();
+    inspection.absent_columns = null_in;
+    inspection.carriable = crate::columns::carriable::chunks(&table.columns, &tails.known);
 }
 
 fn compare_with_manifest(found: &Found, promised: &Promised, rows: u64, findings: &mut Findings) {

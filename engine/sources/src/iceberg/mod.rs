@@ -159,8 +159,7 @@ impl IcebergSource {
                 let spec_ids = files.promised.iter().filter_map(|promised| promised.facts.spec_id()).collect();
                 inspection.partitioned_columns = specs::partitioned_columns(&table.metadata, &spec_ids);
                 inspection.other_specs = specs::other_specs(&table.partitioning, &files.promised);
-                (inspection.files, inspection.absent_columns) =
-                    check::files(&table, &mut files, &roots, dataset, &mut format, &mut findings);
+                check::files(&table, &mut files, &roots, &mut inspection, &mut format, &mut findings);
                 if !findings.prevented() && !files.deletes.is_empty() {
                     let location = &table.location.display().to_string();
                     let reader = TableFiles { places: roots.places(), dataset, location, progress: &self.progress };

@@ -194,6 +194,7 @@ impl Inspector<'_> {
             columns::adoption::misread(seen.format.as_ref(), (&columns, &listing.keys), &seen.files, tails.by_file());
         self.check_file_dates(listing, seen, &columns, findings);
         seen.columns = with_partitions(columns, keys);
+        seen.carriable = columns::carriable::chunks(&seen.columns, &tails.known);
     }
 }
 

@@ -391,6 +391,7 @@ impl Inspector<'_> {
             self.expect_only_nulls(&column, &planned, &columns, listing, &tails.files_of(&column.kinds), findings);
         }
         seen.misread = columns::adoption::misread(Some(&planned), (&columns, keys), &seen.files, tails.by_file());
+        seen.carriable = columns::carriable::chunks(&with_partitions(columns.clone(), Vec::new()), &tails.known);
         seen.format = Some(planned);
         self.compare_statistics(table, seen, findings);
         Some(columns)

@@ -115,6 +115,7 @@ impl HiveSource {
                 owns_files: described.is_some_and(|table| table.owns_files()),
                 misread: seen.misread,
             },
+            carriable: seen.carriable,
             view: described.filter(|table| table.is_view()).map(|view| description::views::definition(dataset, view)),
             problems,
             notes,

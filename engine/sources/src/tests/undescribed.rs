@@ -176,3 +176,32 @@ fn columns_and_fields_that_a_description_leaves_out_are_omissions() {
     let late = usual.repeat(200) + r#"{"who": {"phone": 1}, "late": 1}"#;
     assert_eq!(left_out(described(settings, [usual, &late])), ["late", "who.phone"]);
 }
+
+#[test]
+fn only_chunks_in_zstd_with_the_targets_type_and_levels_count_as_carriable() {
+    use ::parquet::basic::Compression;
+    use ::parquet::file::properties::WriterProperties;
+    use arrow::array::UInt32Array;
+
+    let warehouse = Warehouse::new(None);
+    let numbers: ArrayRef = Arc::new(Int32Array::from_iter_values(0..1_000));
+    let unsigned: ArrayRef = Arc::new(UInt32Array::from_iter_values(0..1_000));
+    let columns = [("same", numbers.clone(), true), ("required", numbers, false), ("unsigned", unsigned, true)];
+    let batch = RecordBatch::try_from_iter_with_nullable(columns).unwrap();
+    let write = |path: &str, compression| {
+        let properties = WriterProperties::builder().set_compression(compression).build();
+        let file = File::create(warehouse.path(path)).unwrap();
+        let mut writer = ArrowWriter::try_new(file, batch.schema(), Some(properties)).unwrap();
+        writer.write(&batch).unwrap();
+        writer.close().unwrap().row_group(0).clone()
+    };
+    let in_snappy = write("t/a.parquet", Compression::SNAPPY);
+    assert!(warehouse.inspect("t").carriable.is_empty());
+
+    let in_zstd = write("t/b.parquet", Compression::ZSTD(Default::default()));
+    write("t/c.parquet", Compression::ZSTD(Default::default()));
+    let found = warehouse.inspect("t").carriable;
+    assert_eq!(found.all_bytes.cast_signed(), in_snappy.compressed_size() + 2 * in_zstd.compressed_size());
+    let columns: Vec<_> = found.columns.iter().map(|one| (one.name.as_str(), one.bytes.cast_signed())).collect();
+    assert_eq!(columns, [("same", 2 * in_zstd.column(0).compressed_size())]);
+}
