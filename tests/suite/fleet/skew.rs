@@ -97,12 +97,15 @@ fn one_large_table_without_partitions_is_deduplicated_on_a_key_by_all_of_three_n
     let migration = client.migration(page["items"][0]["id"].as_str().expect("it is listed"));
     let (mut by_node, mut stages) = (BTreeMap::<u64, usize>::new(), BTreeMap::<String, usize>::new());
     for batch in migration["batches"].as_array().expect("a list") {
-        *by_node.entry(batch["node"].as_u64().expect("it was done by somebody")).or_default() += 1;
         let stage = batch["id"].as_str().and_then(|id| id.split_once('.')).expect("stage.batch").0;
         *stages.entry(stage.to_owned()).or_default() += 1;
+        // The stages for ties have no work here, so the owner finishes them before another node asks.
+        if !["2", "3"].contains(&stage) {
+            *by_node.entry(batch["node"].as_u64().expect("a finished batch has a node")).or_default() += 1;
+        }
     }
     println!("batches by node {by_node:?}, by stage {stages:?}");
-    assert_eq!(stages.len(), 4, "identify, resolve, write, pack: {stages:?}");
+    assert_eq!(stages.len(), 6, "identify and resolve twice, write, pack: {stages:?}");
     assert_eq!(by_node.len(), 3, "every node did some: {by_node:?}");
     let (all, least) = (by_node.values().sum::<usize>(), by_node.values().min().copied().unwrap_or_default());
     assert!(least * 3 * 2 >= all, "none did less than half of its share: {by_node:?}");

@@ -25,8 +25,8 @@ use crate::batch::work::Work;
 
 /// Part of a batch's memory that held rows may take.
 const HELD_SHARE: usize = 2;
-/// Part of it that the set leaves to the rows that are being written.
-const WRITING_SHARE: usize = 4;
+/// Eighths of it that a set of a known size may take. Downloads and the rows that are being written need the rest.
+const SET_EIGHTHS: usize = 3;
 /// Most bytes of held rows, whatever memory there is.
 const MAX_HELD_BYTES: usize = 32 << 20;
 /// Rows whose places in the set are fetched before any of them is entered: the set is larger than a processor's cache, and
@@ -127,7 +127,7 @@ impl Duplicates {
             kept: 0,
             distinct: 0,
             most_hashes: hashes_in_memory(work),
-            most_reserved_bytes: (work.memory() - work.memory() / WRITING_SHARE).saturating_sub(held_most),
+            most_reserved_bytes: work.memory() / 8 * SET_EIGHTHS,
             threads: work.threads,
             promised_rows: 0,
             passed_rows: 0,
