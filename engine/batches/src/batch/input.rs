@@ -110,6 +110,15 @@ pub(crate) struct Sources<'a> {
     pub(super) audits: BTreeMap<u32, Audited>,
 }
 
+/// The bytes that a batch has for reading while it holds row groups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct HeldMemory {
+    /// The largest group that is held.
+    pub(crate) group: u64,
+    /// Present if the downloads must do with less than their usual half.
+    pub(crate) downloads: Option<u64>,
+}
+
 impl<'a> Sources<'a> {
     pub(super) fn new(work: &'a Work<'a>, texts: TextForm) -> Result<Self, Failure> {
         Ok(Self::of(work, work.batch()?.inputs.clone(), texts))
@@ -151,10 +160,14 @@ impl<'a> Sources<'a> {
         }
     }
 
-    /// Holds the row groups that can be carried within `memory_bytes`. Nothing may have been read.
-    pub(super) fn hold_groups(&mut self, memory_bytes: u64) -> Result<(), Failure> {
+    /// Holds the row groups that can be carried. Nothing may have been read.
+    pub(super) fn hold_groups(&mut self, memory: HeldMemory) -> Result<(), Failure> {
         let plan = self.work.plan();
-        let limits = CarryLimits::new(&plan.target, memory_bytes);
+        if let Some(downloads) = memory.downloads {
+            self.files = self.files.with_budgets(downloads, 0);
+        }
+        // The limits admit half of the memory that they are given.
+        let limits = CarryLimits::new(&plan.target, 2 * memory.group);
         let batch_rows = self.work.batch()?.rows.unwrap_or(u64::MAX);
         let keys = plan.source.columns.iter().filter(|column| column.partition).count();
         // With fewer partition fields than the source has, several of its partitions share a data file.

@@ -18,6 +18,7 @@ mod pages;
 mod portable;
 mod reader;
 mod schema;
+mod used_keys;
 
 pub(crate) use footer::Shapes;
 pub use footer::tail;

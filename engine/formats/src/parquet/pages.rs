@@ -2,26 +2,52 @@
 
 #![expect(deprecated, reason = "the library's newer types for page headers are private")]
 
-use parquet::basic::{Compression, Encoding, PageType};
+use std::ops::Range;
+
+use bytes::Bytes;
+use parquet::basic::{Encoding, PageType};
 use parquet::file::metadata::{ColumnChunkMetaData, PageEncodingStats};
 use parquet::format::{self, PageHeader};
-use parquet::thrift::TSerializable;
+use parquet::thrift::{TCompactOutputProtocol, TSerializable};
 use skein_engine_storage::files::chunk_range;
 use thrift::TConfiguration;
 use thrift::protocol::TCompactInputProtocol;
 
 use super::portable;
+use super::used_keys::uses_whole_dictionary;
+use crate::schema::decoding::{DecodeFailure, damaged};
 
 /// The bytes of a chunk that are compressed on trial. Smaller chunks add too little to a file to be worth it.
 const SAMPLE_BYTES: usize = 16 << 10;
 
-/// The metadata of the chunk with these `bytes`, without statistics. `None` if it has to be encoded again.
-pub(super) fn carriable(chunk: &ColumnChunkMetaData, bytes: &[u8]) -> Option<ColumnChunkMetaData> {
-    if !matches!(chunk.compression(), Compression::ZSTD(_)) || chunk.file_path().is_some_and(|path| !path.is_empty()) {
-        return None;
+/// The chunk without the statistics in its page headers, by which readers skip pages. A page's CRC covers only its body. Pages are
+/// moved within the chunk, which may be large. From a damaged page on, the bytes are left to the decoder.
+pub(super) fn without_statistics(chunk: Bytes) -> Result<Bytes, DecodeFailure> {
+    let mut bytes = Vec::from(chunk);
+    let mut read = 0;
+    let mut written = 0;
+    while let Some((mut header, body)) = page_at(&bytes, read) {
+        if header.data_page_header.as_mut().and_then(|page| page.statistics.take()).is_some() {
+            let mut shorter = Vec::new();
+            header.write_to_out_protocol(&mut TCompactOutputProtocol::new(&mut shorter)).map_err(damaged)?;
+            read = body.start - shorter.len();
+            bytes[read..body.start].copy_from_slice(&shorter);
+        }
+        if written < read {
+            bytes.copy_within(read..body.end, written);
+        }
+        written += body.end - read;
+        read = body.end;
     }
+    bytes.drain(written..read);
+    Ok(bytes.into())
+}
+
+/// The metadata of the chunk with these `bytes`, without statistics. `None` if its pages have to be encoded again.
+pub(super) fn carriable(chunk: &ColumnChunkMetaData, bytes: &Bytes) -> Option<ColumnChunkMetaData> {
     let described = describe(chunk, bytes)?;
-    (portable::has_known_encodings(&described) && !is_badly_compressed(&described, bytes)).then_some(described)
+    let is_fit = portable::has_known_encodings(&described) && !is_badly_compressed(&described, bytes);
+    (is_fit && uses_whole_dictionary(&described, bytes)?).then_some(described)
 }
 
 /// `None` unless the bytes are data pages of version 1, perhaps after a dictionary. The headers of version 2 have counts of rows and
@@ -31,15 +57,14 @@ fn describe(chunk: &ColumnChunkMetaData, bytes: &[u8]) -> Option<ColumnChunkMeta
     let mut values = 0;
     let mut uncompressed = 0;
     let mut dictionary_bytes = 0;
-    let mut rest = bytes;
-    while !rest.is_empty() {
-        let before = rest.len();
-        let header = read_header(&mut rest)?;
-        uncompressed += (before - rest.len()) as i64 + i64::from(header.uncompressed_page_size);
-        rest = rest.get(usize::try_from(header.compressed_page_size).ok()?..)?;
+    let mut read = 0;
+    while read < bytes.len() {
+        let (header, body) = page_at(bytes, read)?;
+        uncompressed += (body.start - read) as i64 + i64::from(header.uncompressed_page_size);
+        read = body.end;
         let (page_type, encoding) = match (header.type_, header.data_page_header, header.dictionary_page_header) {
             (format::PageType::DICTIONARY_PAGE, _, Some(page)) if counts.is_empty() => {
-                dictionary_bytes = (before - rest.len()) as i64;
+                dictionary_bytes = read as i64;
                 (PageType::DICTIONARY_PAGE, page.encoding)
             }
             (format::PageType::DATA_PAGE, Some(page), _) if page.num_values > 0 => {
@@ -74,11 +99,16 @@ fn describe(chunk: &ColumnChunkMetaData, bytes: &[u8]) -> Option<ColumnChunkMeta
         .ok()
 }
 
-fn read_header(bytes: &mut &[u8]) -> Option<PageHeader> {
+/// The header of the page at `start`, and the place of its body.
+fn page_at(chunk: &[u8], start: usize) -> Option<(PageHeader, Range<usize>)> {
+    let mut rest = &chunk[start..];
     // A damaged length must not allocate without bound.
-    let most = Some(bytes.len());
+    let most = Some(rest.len());
     let limits = TConfiguration::builder().max_container_size(most).max_string_size(most).build().ok()?;
-    PageHeader::read_from_in_protocol(&mut TCompactInputProtocol::with_config(bytes, limits)).ok()
+    let header = PageHeader::read_from_in_protocol(&mut TCompactInputProtocol::with_config(&mut rest, limits)).ok()?;
+    let length = usize::try_from(header.compressed_page_size).ok().filter(|length| *length <= rest.len())?;
+    let body = chunk.len() - rest.len();
+    Some((header, body..body + length))
 }
 
 /// Whether the chunk was hardly compressed, although it can be. Random numbers and packed dictionary keys cannot.

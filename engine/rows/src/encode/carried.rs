@@ -33,26 +33,30 @@ impl CarriedGroup {
         Some(&self.held.columns.get(self.columns.get(&column)?)?.leaves)
     }
 
-    /// Decodes the carried columns again, as a reader of a file with this `schema` and these `fields` would.
-    pub(super) fn decode(&self, schema: &SchemaDescPtr, fields: &Fields) -> Result<ParquetBatches<HeldChunks>> {
-        let mut stored = self.columns.keys().filter_map(|column| self.leaves(*column)).flatten();
+    /// Decodes one carried column again, as a reader of a file with this `schema` and these `fields` would.
+    pub(super) fn decode(
+        &self,
+        position: usize,
+        schema: &SchemaDescPtr,
+        fields: &Fields,
+    ) -> Result<ParquetBatches<HeldChunks>> {
+        let mut stored = self.leaves(position).into_iter().flatten();
         let mut group = RowGroupMetaData::builder(Arc::clone(schema)).set_num_rows(self.held.rows.try_into()?);
         for (leaf, column) in schema.columns().iter().enumerate() {
-            let is_carried = self.columns.contains_key(&schema.get_column_root_idx(leaf));
-            let chunk = match if is_carried { stored.next() } else { None } {
+            let is_wanted = schema.get_column_root_idx(leaf) == position;
+            let chunk = match if is_wanted { stored.next() } else { None } {
                 Some(stored) => as_chunk_of(column, stored)?,
                 None => ColumnChunkMetaData::builder(Arc::clone(column)).build()?,
             };
             group = group.add_column_metadata(chunk);
         }
         let about = FileMetaData::new(1, self.held.rows.try_into()?, None, None, Arc::clone(schema), None);
-        let positions: Vec<usize> = self.columns.keys().copied().collect();
         let selection = ParquetSelection {
             metadata: Arc::new(ParquetMetaData::new(about, vec![group.build()?])),
             fields: fields.clone(),
             groups: vec![0],
-            keyed: positions.clone(),
-            positions,
+            keyed: vec![position],
+            positions: vec![position],
             batch_rows: self.held.batch_rows,
         };
         Ok(ParquetBatches::new(self.held.chunks.clone(), selection, 0))

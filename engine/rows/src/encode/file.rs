@@ -15,7 +15,7 @@ use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::{ParquetError, Result};
 use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesPtr};
 use parquet::file::writer::SerializedFileWriter;
-use parquet::schema::types::{ColumnDescriptor, ColumnPath, SchemaDescPtr, SchemaDescriptor, Type, TypePtr};
+use parquet::schema::types::{ColumnPath, SchemaDescPtr, SchemaDescriptor, Type, TypePtr};
 use skein_model::plan::PlanTarget;
 use skein_model::plan::write_properties::WriteProperties;
 use twox_hash::XxHash3_128;
@@ -40,6 +40,8 @@ const SORTED_PAGE_ROWS: usize = 32 * 1024;
 const LEAST_BLOOM_VALUES: usize = 1024;
 /// Encoded bytes of a row group, which wait in memory until it is complete.
 const GROUP_BYTES: usize = 32 * 1024 * 1024;
+/// A carried row group that is given up after so many bytes ends there, so that its columns are never all encoded in memory.
+const GIVEN_UP_GROUP_BYTES: usize = 8 * 1024 * 1024;
 /// Chunks of a column that try no dictionary after one did not pay.
 const CHUNKS_AFTER_REFUSAL: usize = 7;
 
@@ -146,19 +148,11 @@ impl FileFormat {
     pub fn can_carry(&self, column: usize, held: &HeldColumn) -> bool {
         let mut leaves = self.leaves_of(column).zip(leaf_types(self.arrow.field(column).data_type()));
         is_stored_alike(&held.stored, &self.root.get_fields()[column])
-            && leaves.all(|(leaf, arrow)| {
-                let column = &self.schema.columns()[leaf];
-                !self.is_indexed(column) && Physical::of(column, arrow).is_some()
-            })
+            && leaves.all(|(leaf, arrow)| Physical::of(&self.schema.columns()[leaf], arrow).is_some())
     }
 
     fn leaves_of(&self, column: usize) -> Range<usize> {
         self.first_leaves[column]..self.first_leaves[column + 1]
-    }
-
-    fn is_indexed(&self, column: &ColumnDescriptor) -> bool {
-        self.properties.bloom_filter_properties(column.path()).is_some()
-            || self.properties.statistics_enabled(column.path()) == EnabledStatistics::Page
     }
 
     /// The chunks of a top-level column; nothing if the `parquet` crate has to encode it.
@@ -171,7 +165,9 @@ impl FileFormat {
     /// A chunk of `leaf` that will have at least `least_rows` rows; nothing if the `parquet` crate has to encode it.
     fn new_chunk(&mut self, leaf: usize, arrow: &DataType, least_rows: usize) -> Option<Chunk> {
         let column = self.schema.columns().get(leaf)?;
-        if self.is_indexed(column) {
+        let is_indexed = self.properties.bloom_filter_properties(column.path()).is_some()
+            || self.properties.statistics_enabled(column.path()) == EnabledStatistics::Page;
+        if is_indexed {
             return None;
         }
         let refusal = &mut self.refusals[leaf];
@@ -320,7 +316,7 @@ impl<W: Write + Send> FileEncoder<W> {
         if self.group_rows != group.held.rows || !self.group.iter().all(is_complete) {
             return Ok(None);
         }
-        self.end_group(format, codec).map(Some)
+        self.end_group(None, format, codec).map(Some)
     }
 
     /// Whether it is within a row group that has carried columns.
@@ -328,25 +324,17 @@ impl<W: Write + Send> FileEncoder<W> {
         self.carried.is_some()
     }
 
-    /// Encodes the rows so far of the carried columns, from their held bytes.
-    fn stop_carrying(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+    /// Encodes the rows so far of the carried columns, and releases their held bytes.
+    ///
+    /// # Errors
+    /// As [`Self::write`].
+    pub fn stop_carrying(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
         let Some(group) = self.carried.take() else { return Ok(()) };
-        let differs = || ParquetError::General("a held row group cannot be decoded as before".to_owned());
-        let mut columns = Vec::new();
+        if group.held.chunks.bytes().saturating_mul(self.group_rows) / group.held.rows >= GIVEN_UP_GROUP_BYTES {
+            return self.end_group(Some(&group), format, codec).map(drop);
+        }
         for column in group.columns.keys() {
-            columns.push((*column, format.new_chunks(*column, self.group_rows).ok_or_else(differs)?));
-        }
-        let mut batches = group.decode(&format.schema, format.arrow.fields())?;
-        let mut left = self.group_rows;
-        while left > 0 {
-            let batch = batches.next_batch()?.ok_or_else(differs)?;
-            left = left.checked_sub(batch.num_rows()).ok_or_else(differs)?;
-            for ((column, chunks), array) in columns.iter_mut().zip(batch.columns()) {
-                append_to_chunks(chunks, format.arrow.field(*column), array, codec)?;
-            }
-        }
-        for (column, chunks) in columns {
-            self.group[column] = Column::Here(chunks);
+            self.group[*column] = encode_held(&group, *column, self.group_rows, format, codec)?;
         }
         Ok(())
     }
@@ -395,7 +383,7 @@ impl<W: Write + Send> FileEncoder<W> {
     pub fn flush(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
         self.stop_carrying(format, codec)?;
         if !self.group.is_empty() {
-            self.end_group(format, codec)?;
+            self.end_group(None, format, codec)?;
         }
         Ok(())
     }
@@ -442,8 +430,14 @@ impl<W: Write + Send> FileEncoder<W> {
         Ok(columns)
     }
 
-    /// Writes the open row group. Returns the fingerprint of its carried chunks.
-    fn end_group(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<u128> {
+    /// Writes the open row group, and encodes the columns of a group that is `given_up` one by one. Returns the fingerprint of the
+    /// carried chunks.
+    fn end_group(
+        &mut self,
+        given_up: Option<&CarriedGroup>,
+        format: &mut FileFormat,
+        codec: &mut Codec,
+    ) -> Result<u128> {
         let carried = self.carried.take();
         let mut fingerprint = GroupFingerprint::default();
         let mut group = self.file.next_row_group()?;
@@ -457,7 +451,10 @@ impl<W: Write + Send> FileEncoder<W> {
             }
             Ok(())
         };
-        for column in std::mem::take(&mut self.group) {
+        for (position, mut column) in self.group.drain(..).enumerate() {
+            if let (Column::Carried(_), Some(given_up)) = (&column, given_up) {
+                column = encode_held(given_up, position, self.group_rows, format, codec)?;
+            }
             match column {
                 Column::Here(chunks) => {
                     for mut chunk in chunks {
@@ -495,6 +492,26 @@ impl<W: Write + Send> FileEncoder<W> {
         self.group_rows = 0;
         Ok(fingerprint.finish())
     }
+}
+
+/// The first `rows` of a carried `column`, encoded from its held bytes.
+fn encode_held(
+    group: &CarriedGroup,
+    column: usize,
+    rows: usize,
+    format: &mut FileFormat,
+    codec: &mut Codec,
+) -> Result<Column> {
+    let differs = || ParquetError::General("a held row group cannot be decoded as before".to_owned());
+    let mut chunks = format.new_chunks(column, rows).ok_or_else(differs)?;
+    let mut batches = group.decode(column, &format.schema, format.arrow.fields())?;
+    let mut left = rows;
+    while left > 0 {
+        let batch = batches.next_batch()?.ok_or_else(differs)?;
+        left = left.checked_sub(batch.num_rows()).ok_or_else(differs)?;
+        append_to_chunks(&mut chunks, format.arrow.field(column), batch.column(0), codec)?;
+    }
+    Ok(Column::Here(chunks))
 }
 
 fn append_to_chunks(chunks: &mut [Chunk], field: &Field, array: &ArrayRef, codec: &mut Codec) -> Result<()> {

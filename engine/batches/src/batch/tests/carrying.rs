@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -15,9 +16,9 @@ use arrow::array::{
 use arrow::datatypes::{Field, Float32Type};
 use parquet::arrow::ArrowWriter;
 use parquet::basic::{Compression, ZstdLevel};
-use parquet::file::metadata::{ParquetMetaData, ParquetMetaDataReader};
+use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData, ParquetMetaDataReader};
 use parquet::file::properties::{WriterProperties, WriterPropertiesBuilder, WriterVersion};
-use parquet::format::{ColumnMetaData, FileMetaData};
+use parquet::format::{ColumnMetaData, FileMetaData, PageHeader};
 use parquet::thrift::{TCompactOutputProtocol, TSerializable};
 use skein_decisions::packing;
 use skein_engine_rows::encode::nan_value_counts;
@@ -30,12 +31,16 @@ use skein_model::random::Random;
 use thrift::protocol::TCompactInputProtocol;
 
 use crate::batch::fixture::{FIRST, Warehouse, request, rows_of, table};
+use crate::batch::input::HeldMemory;
+use crate::batch::write::carrying::held_memory;
+use crate::batch::write::known::fits_threads;
+use crate::batch::write::rows::{RowPass, Step};
 use crate::batch::{run_batch, write};
 
 /// The rows of a row group that is not tiny.
 const GROUP_ROWS: i64 = 50_000;
 
-/// Skein's encoder puts no statistics into page headers, so it never makes the bytes of such a chunk by chance.
+/// With statistics in the page headers, as pyarrow writes them.
 fn zstd() -> WriterPropertiesBuilder {
     let builder = WriterProperties::builder().set_write_page_header_statistics(true);
     builder.set_compression(Compression::ZSTD(ZstdLevel::default()))
@@ -48,21 +53,46 @@ fn add(warehouse: &Warehouse, path: &str, rows: &RecordBatch, properties: Writer
         ArrowWriter::try_new(File::create(&path).unwrap(), rows.schema(), Some(properties.build())).unwrap();
     writer.write(rows).unwrap();
     writer.close().unwrap();
+    // Decoders ignore this bit of a zstd frame and no encoder sets it, so Skein never makes such a page by chance.
+    let mut bytes = fs::read(&path).unwrap();
+    for chunk in footer(&path).row_groups().iter().flat_map(|group| group.columns()) {
+        for (_, body) in pages(&bytes, chunk) {
+            if let [0x28, 0xb5, 0x2f, 0xfd, descriptor, ..] = &mut bytes[body] {
+                *descriptor |= 0x10;
+            }
+        }
+    }
+    fs::write(&path, bytes).unwrap();
     path
+}
+
+/// The header of each page of a chunk, and the place of its body in the `file`.
+fn pages(file: &[u8], chunk: &ColumnChunkMetaData) -> Vec<(PageHeader, Range<usize>)> {
+    let (start, length) = chunk.byte_range();
+    let end = (start + length) as usize;
+    let mut rest = &file[start as usize..end];
+    let mut pages = Vec::new();
+    while !rest.is_empty() {
+        let header = PageHeader::read_from_in_protocol(&mut TCompactInputProtocol::new(&mut rest)).unwrap();
+        let body = end - rest.len();
+        rest = &rest[header.compressed_page_size as usize..];
+        pages.push((header, body..end - rest.len()));
+    }
+    pages
 }
 
 fn footer(path: impl AsRef<Path>) -> ParquetMetaData {
     ParquetMetaDataReader::new().parse_and_finish(&File::open(path).unwrap()).unwrap()
 }
 
-/// For each row group, the top-level column and the bytes of each chunk.
+/// For each row group, the top-level column and the page bodies of each chunk.
 fn chunks(path: impl AsRef<Path>) -> Vec<Vec<(String, Vec<u8>)>> {
     let bytes = fs::read(&path).unwrap();
     let mut groups = Vec::new();
     for group in footer(path).row_groups() {
         let of_group = group.columns().iter().map(|chunk| {
-            let (start, length) = chunk.byte_range();
-            (chunk.column_path().parts()[0].clone(), bytes[start as usize..][..length as usize].to_vec())
+            let bodies: Vec<&[u8]> = pages(&bytes, chunk).into_iter().map(|(_, body)| &bytes[body]).collect();
+            (chunk.column_path().parts()[0].clone(), bodies.concat())
         });
         groups.push(of_group.collect());
     }
@@ -227,7 +257,7 @@ fn carried_and_encoded_files_have_the_same_rows_sums_and_statistics() {
 }
 
 /// Two columns whose chunks have the same sizes, and a string.
-fn numbers(ids: std::ops::Range<i64>) -> RecordBatch {
+fn numbers(ids: Range<i64>) -> RecordBatch {
     table(vec![
         ("a", Arc::new(Int64Array::from_iter_values(ids.clone()))),
         ("b", Arc::new(Int64Array::from_iter_values(ids.clone().rev()))),
@@ -262,11 +292,13 @@ fn only_the_row_groups_that_lose_a_row_or_are_tiny_are_encoded() {
 #[test]
 fn chunks_that_do_not_fit_the_table_or_its_readers_are_encoded() {
     let bloom = "#target, tableProperties: { write.parquet.bloom-filter-enabled.column.b: \"true\" }";
+    let sized = "#target, tableProperties: { write.parquet.row-group-size-bytes: \"134217728\" }";
     for (properties, rules, effort, expected) in [
         (zstd(), "", CompressionEffort::FromData, "a b text"),
         (zstd(), "", CompressionEffort::ExactLevel, ""),
         (zstd(), "#target, sortBy: [{ column: a }]", CompressionEffort::FromData, ""),
-        (zstd(), bloom, CompressionEffort::FromData, "a text"),
+        (zstd(), bloom, CompressionEffort::FromData, ""),
+        (zstd(), sized, CompressionEffort::FromData, ""),
         (zstd().set_writer_version(WriterVersion::PARQUET_2_0), "", CompressionEffort::FromData, ""),
         (zstd().set_column_compression("a".into(), Compression::SNAPPY), "", CompressionEffort::FromData, "b text"),
     ] {
@@ -299,6 +331,114 @@ fn the_new_footer_has_no_claim_of_the_source_and_nothing_of_a_masked_column() {
     assert_eq!((chunk.bloom_filter_offset(), chunk.column_index_offset()), (None, None));
     assert_eq!(written.file_metadata().key_value_metadata(), None);
     assert!(!fs::read(&files[0].location).unwrap().windows(6).any(|bytes| bytes == b"secret"));
+}
+
+#[test]
+fn a_dictionary_with_an_entry_that_no_row_uses_is_not_carried() {
+    // The last page has three keys, so its padding looks like the key of the first entry.
+    let customers = StringArray::from(vec![Some("erased"), Some("bbbbbb"), None, Some("cccccc")]);
+    let rows = table(vec![("a", Arc::new(Int64Array::from_iter_values(0..4))), ("customer", Arc::new(customers))]);
+    for rules in ["", "  filter: customer IS NULL OR customer <> 'erased'"] {
+        let warehouse = Warehouse::new();
+        let sources = [add(&warehouse, "f", &rows, zstd())];
+        // A frame this small has its content as it is. The keys 0, 1, 2 become 1, 1, 2.
+        let mut bytes = fs::read(&sources[0]).unwrap();
+        let (_, body) = pages(&bytes, footer(&sources[0]).row_group(0).column(1)).pop().unwrap();
+        assert_eq!(bytes[body.end - 2..body.end], [0b10_01_00, 0]);
+        bytes[body.end - 2] = 0b10_01_01;
+        fs::write(&sources[0], bytes).unwrap();
+
+        let files = warehouse.run(warehouse.plan(rules)).files;
+        assert_eq!(carried(&sources, &files), ["a"], "{rules}");
+        let has_erased = |path: &Path| fs::read(path).unwrap().windows(6).any(|bytes| bytes == b"erased");
+        assert!(has_erased(&sources[0]));
+        assert!(!has_erased(Path::new(&files[0].location)), "{rules}");
+    }
+}
+
+#[test]
+fn the_bounds_in_page_headers_are_left_out() {
+    let warehouse = Warehouse::new();
+    let properties = zstd().set_write_batch_size(10).set_data_page_row_count_limit(10);
+    let sources = [add(&warehouse, "f", &numbers(0..100), properties)];
+    let greatest = |path: &Path| -> Vec<Option<Vec<u8>>> {
+        let pages = pages(&fs::read(path).unwrap(), footer(path).row_group(0).column(0));
+        let headers = pages.into_iter().filter_map(|(header, _)| header.data_page_header);
+        headers.map(|header| header.statistics.map(|statistics| statistics.max_value.unwrap())).collect()
+    };
+    let wanted = rows_of(&warehouse.run(warehouse.plan("")).files);
+    let mut bytes = fs::read(&sources[0]).unwrap();
+    let pages = pages(&bytes, footer(&sources[0]).row_group(0).column(0));
+    for at in pages[0].1.end..pages[1].1.start {
+        if bytes[at..].starts_with(&9_i64.to_le_bytes()) {
+            bytes[at] = 3;
+        }
+    }
+    fs::write(&sources[0], bytes).unwrap();
+    assert_eq!(greatest(&sources[0])[0], Some(3_i64.to_le_bytes().to_vec()));
+
+    let files = warehouse.run(warehouse.plan("")).files;
+    assert_eq!(carried(&sources, &files), ["a b text"]);
+    assert_eq!(greatest(Path::new(&files[0].location)), vec![None; 10]);
+    assert_eq!(rows_of(&files), wanted);
+}
+
+#[test]
+fn only_a_plain_copy_holds_half_of_the_memory_and_then_downloads_less() {
+    let warehouse = Warehouse::new();
+    let bytes = fs::metadata(add(&warehouse, "f", &numbers(0..100), zstd())).unwrap().len();
+    for (rules, memory, group, downloads) in [
+        ("", 8 * bytes, 2 * bytes, None),
+        ("", 2 * bytes, bytes, Some(bytes / 2)),
+        ("  filter: a <> 1", 2 * bytes, bytes / 2, None),
+        ("  clean: [{ dropDuplicates: exact }]", 2 * bytes, bytes / 4, None),
+    ] {
+        let plan = warehouse.plan(rules);
+        assert_eq!(held_memory(&plan, plan.batch(FIRST).unwrap(), memory), HeldMemory { group, downloads }, "{rules}");
+    }
+}
+
+#[test]
+fn the_end_of_a_held_group_is_reported_also_if_its_last_rows_are_removed() {
+    let warehouse = Warehouse::new();
+    add(&warehouse, "f", &numbers(0..100), zstd());
+    let request = request(&Arc::new(warehouse.plan("  filter: a < 32")), FIRST, &Arc::default());
+    let steps = warehouse.with(&request, |work| {
+        let mut pass = RowPass::new(work, true).unwrap();
+        pass.held_memory = Some(HeldMemory { group: 1 << 20, downloads: None });
+        let mut steps = Vec::new();
+        let take = |step: Step<'_>| {
+            steps.push(if matches!(step, Step::Kept(_)) { "rows" } else { "end" });
+            Ok(())
+        };
+        pass.run_with_rejects(take, |_| Ok(())).unwrap();
+        steps
+    });
+    assert_eq!(steps, ["rows", "rows", "end"]);
+}
+
+#[test]
+fn a_large_group_that_is_given_up_ends_there() {
+    let warehouse = Warehouse { batch_rows: 100, memory_bytes: 64 << 20, ..Warehouse::new() };
+    let mut random = Random(1);
+    let noise = (0..1_000).map(|_| (0..10_000).map(|_| random.below(256) as u8).collect::<Vec<u8>>());
+    let rows = table(vec![
+        ("a", Arc::new(Int64Array::from_iter_values(0..1_000))),
+        ("noise", Arc::new(BinaryArray::from_iter_values(noise))),
+    ]);
+    let sources = [add(&warehouse, "f", &rows, zstd())];
+    for (filter, expected) in [("a <> 150", vec![999]), ("a <> 950", vec![900, 99]), ("a < 900", vec![900])] {
+        let files = warehouse.run(warehouse.plan(&format!("  filter: {filter}"))).files;
+        let groups: Vec<i64> = footer(&files[0].location).row_groups().iter().map(|group| group.num_rows()).collect();
+        assert_eq!(groups, expected, "{filter}");
+        assert_eq!(carried(&sources, &files).concat(), "", "{filter}");
+    }
+}
+
+#[test]
+fn a_file_is_read_back_on_threads_only_if_their_largest_groups_fit_in_half_of_the_memory() {
+    assert!(fits_threads(vec![30, 0, 20, 10], 2, 100));
+    assert!(!fits_threads(vec![30, 0, 20, 10], 3, 100));
 }
 
 /// Changes the last byte of a chunk in the first row group.

@@ -9,24 +9,44 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, RecordBatch};
 use arrow::datatypes::SchemaRef;
 use skein_engine_catalogs::iceberg::schema::writer_schema;
-use skein_engine_rows::checksum::EvolvedHasher;
 use skein_engine_rows::encode::{CarriedGroup, FileFormat};
 use skein_engine_rows::held::HeldRows;
 use skein_engine_storage::failure::OrInternal;
 use skein_model::data_plane::Failure;
-use skein_model::plan::Origin;
 use skein_model::plan::carried::ProvenRows;
+use skein_model::plan::{Batch, Origin, Plan, Rule};
 use skein_model::sums::RowSum;
 
 use super::expected::Expected;
 use super::known::{KnownRows, OrderedDigest};
 use super::layout::Layout;
+use super::read_back::OwnHasher;
 use super::rows::Kept;
-use crate::batch::failures::OrRefused;
+use crate::batch::input::HeldMemory;
 use crate::batch::work::Work;
 
 /// After so many row groups in a row were given up, only one in so many is tried.
 const GROUPS_BETWEEN_TRIES: u32 = 4;
+
+/// Divides a batch's `memory`. Uploads and encoded columns take a quarter, so a held group and the downloads share the rest.
+pub(crate) fn held_memory(plan: &Plan, batch: &Batch, memory: u64) -> HeldMemory {
+    let quarter = memory / 4;
+    // The search for duplicates leaves only a quarter for all of writing.
+    if plan.rules.iter().any(|rule| rule.rule == Rule::DropExactDuplicates) {
+        return HeldMemory { group: memory / 8, downloads: None };
+    }
+    // A plan knows only the rows of each group. A wrong estimate of their bytes costs time, and no memory.
+    let has_large_groups = batch.inputs.iter().any(|input| {
+        let file = plan.source.files.at(input.file as usize);
+        let rows = file.row_groups.iter().copied().max().unwrap_or(0);
+        file.bytes.saturating_mul(rows) / file.rows.unwrap_or(0).max(1) > quarter
+    });
+    if has_large_groups && plan.rules.is_empty() && plan.rejects.is_none() {
+        HeldMemory { group: memory / 2, downloads: Some(quarter) }
+    } else {
+        HeldMemory { group: quarter, downloads: None }
+    }
+}
 
 /// The place of a record batch in a carried row group.
 pub(super) struct CarriedRows {
@@ -42,8 +62,7 @@ pub(super) struct Carrier<'a> {
     layout: &'a Layout,
     format: FileFormat,
     schema: SchemaRef,
-    /// Present if a file's own sum is not that of its rows.
-    evolved: Option<EvolvedHasher>,
+    own: OwnHasher,
     /// The expected sums before the present record batch.
     rows_before: RowSum,
     lossless_before: RowSum,
@@ -63,15 +82,12 @@ struct OpenGroup {
 
 impl<'a> Carrier<'a> {
     pub(super) fn new(work: &'a Work<'a>, layout: &'a Layout, format: FileFormat) -> Result<Self, Failure> {
-        let target = &work.plan().target;
-        let schema = writer_schema(target);
-        let evolved = EvolvedHasher::new(&schema, &target.field_ids()).or_refused(work)?;
         Ok(Self {
             work,
             layout,
             format,
-            schema,
-            evolved: Some(evolved).filter(EvolvedHasher::has_added),
+            schema: writer_schema(&work.plan().target),
+            own: OwnHasher::new(work)?,
             rows_before: RowSum::default(),
             lossless_before: RowSum::default(),
             open: None,
@@ -93,14 +109,9 @@ impl<'a> Carrier<'a> {
         };
         let Some(mut open) = open else { return Ok(None) };
 
-        let mut own = rows;
-        if let Some(evolved) = &mut self.evolved {
-            own = RowSum::default();
-            evolved.add(kept.target, &mut own).or_refused(self.work)?;
-        }
         open.sums.rows.merge(&rows);
         open.sums.lossless.merge(&lossless);
-        open.sums.own.0 = open.sums.own.0.wrapping_add(own.sum.0);
+        open.sums.own.0 = open.sums.own.0.wrapping_add(self.own.sum(self.work, kept.target, rows)?);
         for (nulls, column) in open.sums.nulls.iter_mut().zip(kept.target.columns()) {
             *nulls += column.null_count() as u64;
         }
@@ -119,6 +130,11 @@ impl<'a> Carrier<'a> {
             self.open = Some(open);
         }
         Ok(Some(carried))
+    }
+
+    /// Releases a held row group whose last rows were removed.
+    pub(super) fn end_group(&mut self) {
+        self.open = None;
     }
 
     /// The values that the file must have in a column. Those of a lossless conversion are taken from before it, as in the expected

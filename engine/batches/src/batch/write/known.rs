@@ -20,7 +20,7 @@ use skein_model::sums::Sum128;
 use twox_hash::XxHash3_128;
 
 use super::layout::Layout;
-use super::read_back::{Reading, add_sums, sum_batches};
+use super::read_back::{Found, Reading, sum_batches};
 use super::sink::file_format;
 use crate::batch::failures::OrRefused;
 use crate::batch::work::Work;
@@ -118,15 +118,20 @@ pub(super) fn read_back(
     let read = |reading: &Reading<'_>, group: &Group| {
         read_group(work, reading, group, group.known.map(|at| &known[at]), layout)
     };
-    let read: Result<Vec<_>, Failure> = if reading.is_divisible() {
-        reading.map_row_groups(|one| read(&one, &groups[one.selection().groups[0]]))
-    } else {
-        groups.iter().map(|group| read(&reading, group)).collect()
-    };
-    let mut all = ProvenRows::default();
+    let held = groups.iter().map(|group| held_bytes(reading.selection(), group, known)).collect();
+    let read: Result<Vec<_>, Failure> =
+        if reading.is_divisible() && fits_threads(held, work.threads, work.request.memory_bytes) {
+            reading.map_row_groups(|one| read(&one, &groups[one.selection().groups[0]]))
+        } else {
+            groups.iter().map(|group| read(&reading, group)).collect()
+        };
+    let mut all = Found::nothing(work);
+    let mut own = 0_u128;
+    let mut fingerprint = 0_u128;
     let mut found: Vec<Findings> = known.iter().map(|_| Findings::default()).collect();
     for (group, (sums, findings)) in groups.iter().zip(read?) {
-        add_sums(&mut all, &sums);
+        own = own.wrapping_add(all.add(&sums));
+        fingerprint = fingerprint.wrapping_add(sums.groups.0);
         if let Some(found) = group.known.map(|at| &mut found[at]) {
             found.rows += findings.rows;
             found.fingerprint = found.fingerprint.wrapping_add(findings.fingerprint);
@@ -138,10 +143,29 @@ pub(super) fn read_back(
             let first = known.first_row + 1;
             return Err(reading.changed(format!("the row group that begins with row {first} is not as it was written")));
         }
-        add_sums(&mut all, &ProvenRows { groups: Sum128(0), ..known.sums.clone() });
+        own = own.wrapping_add(all.add(&known.sums));
     }
     reading.compare_bytes()?;
-    Ok(all)
+    Ok(ProvenRows { groups: Sum128(fingerprint), ..all.into_proven(Sum128(own)) })
+}
+
+/// The bytes of the chunks of `group` that are decoded, which are in memory together.
+fn held_bytes(selection: &ParquetSelection, group: &Group, known: &[KnownRows]) -> u64 {
+    let schema = selection.metadata.file_metadata().schema_descr();
+    let decoded = group.known.map_or(&selection.positions, |at| &known[at].encoded);
+    let mut bytes = 0_u64;
+    for (leaf, chunk) in selection.metadata.row_group(group.number).columns().iter().enumerate() {
+        if decoded.binary_search(&schema.get_column_root_idx(leaf)).is_ok() {
+            bytes = bytes.saturating_add(chunk.compressed_size().unsigned_abs());
+        }
+    }
+    bytes
+}
+
+/// Whether half of the `memory` suffices if each thread has one of the row groups, of which so many bytes are `held`.
+pub(crate) fn fits_threads(mut held: Vec<u64>, threads: usize, memory: u64) -> bool {
+    held.sort_unstable();
+    held.into_iter().rev().take(threads).fold(0, u64::saturating_add) <= memory / 2
 }
 
 /// Hashes every chunk, and decodes those that are not known by their bytes. The sums have the fingerprint of all chunks, and the

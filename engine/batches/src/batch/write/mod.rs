@@ -4,7 +4,7 @@
 //! them. `proof` then decodes the files again, and puts both sums into the batch's evidence. `carrying` chooses the column chunks
 //! that are copied instead of being encoded, and `known` proves these by their bytes.
 
-mod carrying;
+pub(super) mod carrying;
 mod changed_keys;
 pub(super) mod expected;
 pub(super) mod known;
@@ -40,11 +40,11 @@ use expected::{Expected, Expecting};
 use layout::Layout;
 use proof::is_summed;
 pub(super) use proof::{evidence_of_files, prove};
-use rows::{RowPass, RowPassTotals};
+use rows::{RowPass, RowPassTotals, Step};
 pub(super) use sink::{FileNumbers, Sink, file_format};
 
-/// Two held row groups of at most this part of the batch's memory may be in it together.
-const OVERLAPPING_GROUP_SHARE: usize = 8;
+/// A held row group of at most this part of the limit may still be written while the next one is read.
+const OVERLAPPING_GROUP_SHARE: u64 = 4;
 
 /// Runs a writing batch.
 pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
@@ -98,13 +98,15 @@ enum Destination<'a> {
     Spark(SparkFiles<'a>),
 }
 
-/// Kept rows on their way to the thread that writes them.
-struct Passing<'a> {
-    source: &'a Partition,
-    rows: RecordBatch,
-    carried: Option<CarriedRows>,
-    /// Present if the reading thread waits until this is dropped.
-    awaited: Option<Sender<()>>,
+/// A message to the thread that writes.
+enum Passing<'a> {
+    Rows {
+        source: &'a Partition,
+        rows: RecordBatch,
+        carried: Option<CarriedRows>,
+    },
+    /// The sender is dropped once the held row group is released.
+    GroupEnd(Sender<()>),
 }
 
 impl<'a> Destination<'a> {
@@ -160,8 +162,9 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
         && let Some(format) = sink.format_for_carrying()
     {
         carrier = Some(Carrier::new(work, &layout, format)?);
-        pass.holds_groups = true;
+        pass.held_memory = Some(carrying::held_memory(plan, work.batch()?, work.request.memory_bytes));
     }
+    let overlapping_bytes = pass.held_memory.map_or(0, |memory| memory.group / OVERLAPPING_GROUP_SHARE);
     let exact = plan.rules.iter().find(|rule| rule.rule == Rule::DropExactDuplicates);
     // Over several batches, equal rows may be in different ones: the resolving stage has the check then.
     let exact = exact.filter(|_| work.request.batch.stage.0 == 0 && summed && layout.target_tells_source_apart());
@@ -169,7 +172,19 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     let mut partitions = plan.follow.as_ref().map(|_| Vec::new());
     let mut open = None::<&Partition>;
     let read = |send: &mut dyn FnMut(Passing<'a>) -> Result<(), Failure>| {
-        let take = |kept: &rows::Kept<'_>| {
+        let take = |step: Step<'_>| {
+            let kept = match step {
+                Step::Kept(kept) => kept,
+                Step::GroupEnd(bytes) => {
+                    carrier.iter_mut().for_each(Carrier::end_group);
+                    let (sender, released) = channel();
+                    send(Passing::GroupEnd(sender))?;
+                    if bytes > overlapping_bytes {
+                        released.iter().for_each(drop);
+                    }
+                    return Ok(());
+                }
+            };
             let partition = plan.source.files.partition_at(kept.file as usize);
             expecting.add(work, kept)?;
             let profiled = profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target));
@@ -181,22 +196,18 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
                 Some(carrier) => carrier.add(kept, &expecting.expected)?,
                 None => None,
             };
-            let mut passing = Passing { source: partition, rows: kept.target.clone(), carried, awaited: None };
-            let most_bytes = work.memory() / OVERLAPPING_GROUP_SHARE;
-            if !kept.held.is_some_and(|held| held.is_last() && held.group.chunks.bytes() > most_bytes) {
-                return send(passing);
-            }
-            // A large group is written before the next one is read.
-            let (sender, written) = channel();
-            passing.awaited = Some(sender);
-            send(passing)?;
-            written.iter().for_each(drop);
-            Ok(())
+            send(Passing::Rows { source: partition, rows: kept.target.clone(), carried })
         };
         pass.run_with_rejects(take, |rows| rejects.iter_mut().try_for_each(|writer| writer.write(rows)))
     };
     let write = |passing: Passing<'a>| {
-        let Passing { source: partition, rows, carried, awaited } = passing;
+        let (partition, rows, carried) = match (passing, &mut sink) {
+            (Passing::Rows { source, rows, carried }, _) => (source, rows, carried),
+            (Passing::GroupEnd(_released), Destination::Files(sink)) => {
+                return Counters::time(&work.counters.write_micros, || sink.stop_carrying());
+            }
+            (Passing::GroupEnd(_), Destination::Runs(_) | Destination::Spark(_)) => return Ok(()),
+        };
         // Rows come partition by partition.
         if let Some(partitions) = &mut partitions
             && let Some(ended) = open.replace(partition).filter(|open| *open != partition)
@@ -204,9 +215,7 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
         {
             partitions.resize(sink.close_all()?, ended.clone());
         }
-        Counters::time(&work.counters.write_micros, || sink.write(partition, &rows, carried))?;
-        drop(awaited);
-        Ok(())
+        Counters::time(&work.counters.write_micros, || sink.write(partition, &rows, carried))
     };
     let mut passed = pipeline(work.threads, read, write)?;
     let rejected = passed.removed.last().map_or(0, |removed| removed.rows.rows);

@@ -64,12 +64,36 @@ impl<'a> Found<'a> {
         }
     }
 
-    /// Adds the sums and nulls of a whole file, and returns its own sum.
-    fn add(&mut self, file: &ProvenRows) -> u128 {
+    /// Adds the sums and nulls of rows of one file, and returns what they add to its own sum.
+    pub(super) fn add(&mut self, file: &ProvenRows) -> u128 {
         self.rows.merge(&file.rows);
         self.lossless.merge(&file.lossless);
         self.columns.nulls.iter_mut().zip(&file.nulls).for_each(|(all, nulls)| *all += nulls);
         file.own.0
+    }
+
+    pub(super) fn into_proven(self, own: Sum128) -> ProvenRows {
+        ProvenRows { rows: self.rows, lossless: self.lossless, nulls: self.columns.nulls, own, groups: Sum128(0) }
+    }
+}
+
+/// Computes a file's own sum. That leaves out the columns that the table has gained, while they are null.
+pub(super) struct OwnHasher(Option<EvolvedHasher>);
+
+impl OwnHasher {
+    pub(super) fn new(work: &Work<'_>) -> Result<Self, Failure> {
+        let target = &work.plan().target;
+        let evolved = EvolvedHasher::new(&writer_schema(target), &target.field_ids()).or_refused(work)?;
+        Ok(Self(Some(evolved).filter(EvolvedHasher::has_added)))
+    }
+
+    /// The own sum of `batch`, whose rows have `sum` over all columns.
+    pub(super) fn sum(&mut self, work: &Work<'_>, batch: &RecordBatch, mut sum: RowSum) -> Result<u128, Failure> {
+        if let Some(evolved) = &mut self.0 {
+            sum = RowSum::default();
+            evolved.add(batch, &mut sum).or_refused(work)?;
+        }
+        Ok(sum.sum.0)
     }
 }
 
@@ -89,8 +113,7 @@ struct FileSummer<'a> {
     summed: bool,
     lossless: RowHasher,
     target: RowHasher,
-    /// Present if the table has gained columns, which a file's own sum leaves out while they are null.
-    evolved: Option<EvolvedHasher>,
+    own: OwnHasher,
     /// Those of the lossless columns, for the rows that were added last.
     hashes: Vec<u128>,
 }
@@ -100,13 +123,12 @@ impl<'a> FileSummer<'a> {
         let target = &work.plan().target;
         let schema = writer_schema(target);
         let hasher = |columns: &[usize]| RowHasher::new(&schema, columns).or_refused(work);
-        let evolved = EvolvedHasher::new(&schema, &target.field_ids()).or_refused(work)?;
         Ok(Self {
             layout,
             summed: is_summed(work),
             lossless: hasher(&layout.lossless_target)?,
             target: hasher(&layout.target)?,
-            evolved: Some(evolved).filter(EvolvedHasher::has_added),
+            own: OwnHasher::new(work)?,
             hashes: Vec::new(),
         })
     }
@@ -129,11 +151,7 @@ impl<'a> FileSummer<'a> {
         hashed.or_refused(work)?;
         add(&mut found.lossless, &self.hashes, rows);
         found.rows.merge(&sum);
-        if let Some(evolved) = &mut self.evolved {
-            sum = RowSum::default();
-            evolved.add(batch, &mut sum).or_refused(work)?;
-        }
-        Ok(sum.sum.0)
+        self.own.sum(work, batch, sum)
     }
 }
 
@@ -166,11 +184,9 @@ pub(crate) fn read_back<'a>(
             }
             _ => match Reading::at(&reading, &file.location)? {
                 opened if needs_only_sums && opened.is_divisible() => {
-                    let mut all = ProvenRows::default();
                     for group in opened.map_row_groups(|group| sum_batches(work, group, layout))? {
-                        add_sums(&mut all, &group);
+                        own = own.wrapping_add(found.add(&group));
                     }
-                    own = found.add(&all);
                     Box::new(std::iter::empty())
                 }
                 opened => Box::new(opened.comparing_with(file)),
@@ -205,17 +221,7 @@ pub(super) fn sum_batches(
     for batch in batches {
         own.0 = own.0.wrapping_add(summer.add(work, &batch?, &mut found)?);
     }
-    Ok(ProvenRows { rows: found.rows, lossless: found.lossless, nulls: found.columns.nulls, own, groups: Sum128(0) })
-}
-
-/// Adds further rows of the same file.
-pub(super) fn add_sums(all: &mut ProvenRows, more: &ProvenRows) {
-    all.rows.merge(&more.rows);
-    all.lossless.merge(&more.lossless);
-    all.nulls.resize(all.nulls.len().max(more.nulls.len()), 0);
-    all.nulls.iter_mut().zip(&more.nulls).for_each(|(all, nulls)| *all += nulls);
-    all.own.0 = all.own.0.wrapping_add(more.own.0);
-    all.groups.0 = all.groups.0.wrapping_add(more.groups.0);
+    Ok(found.into_proven(own))
 }
 
 /// Counts the rows by the files' footers, for plans that want no more.

@@ -32,7 +32,7 @@ use super::null_keys::null_keys;
 use super::removal::{Removal, RemovedRow};
 use super::witness::WitnessRows;
 use crate::batch::failures::{OrRefused, placed};
-use crate::batch::input::{Input, Place, Readings, Sources};
+use crate::batch::input::{HeldMemory, Input, Place, Readings, Sources};
 use crate::batch::transformation::{filtered, transformed};
 use crate::batch::work::{Counters, Work};
 
@@ -48,6 +48,13 @@ pub(crate) struct Kept<'a> {
     pub(crate) held: Option<&'a HeldRows>,
     /// The position of their source file in the plan.
     pub(crate) file: u32,
+}
+
+/// What a pass hands to the writer of its rows.
+pub(crate) enum Step<'a> {
+    Kept(&'a Kept<'a>),
+    /// A held row group of so many bytes has ended, whether its last rows were kept or not.
+    GroupEnd(u64),
 }
 
 /// Rows of one record batch that break a rule, or lines that cannot be parsed.
@@ -66,8 +73,8 @@ pub(crate) struct RowPass<'a> {
     transform: Transform,
     removal: Removal,
     summed: bool,
-    /// Whether the row groups that can be carried are held.
-    pub(super) holds_groups: bool,
+    /// Present if the row groups that can be carried are held.
+    pub(crate) held_memory: Option<HeldMemory>,
     hasher: RowHasher,
     spark: Option<(SparkHasher, SparkSum)>,
     witness: Option<WitnessRows<'a>>,
@@ -131,7 +138,7 @@ impl<'a> RowPass<'a> {
             transform,
             removal,
             summed,
-            holds_groups: false,
+            held_memory: None,
             hasher,
             spark,
             witness: WitnessRows::of_source(work),
@@ -149,23 +156,28 @@ impl<'a> RowPass<'a> {
     }
 
     /// Lets all rows pass; `take` gets the kept ones.
-    pub(crate) fn run(self, take: impl FnMut(&Kept<'_>) -> Result<(), Failure>) -> Result<RowPassTotals<'a>, Failure> {
+    pub(crate) fn run(
+        self,
+        mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+    ) -> Result<RowPassTotals<'a>, Failure> {
+        let take = |step: Step<'_>| match step {
+            Step::Kept(kept) => take(kept),
+            Step::GroupEnd(_) => Ok(()),
+        };
         self.run_with_rejects(take, |_| Ok(()))
     }
 
     /// The same, where `reject` gets the rejected rows.
     pub(crate) fn run_with_rejects(
         mut self,
-        mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+        mut take: impl FnMut(Step<'_>) -> Result<(), Failure>,
         mut reject: impl FnMut(&Rejected) -> Result<(), Failure>,
     ) -> Result<RowPassTotals<'a>, Failure> {
         // The filter's expression is typed for plain texts.
         let texts = if self.transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
         let mut sources = Sources::new(self.work, texts)?;
-        if self.holds_groups {
-            // The search for duplicates leaves only a part of the memory.
-            let share = if matches!(self.removal, Removal::Here(_)) { 2 } else { 1 };
-            sources.hold_groups(self.work.request.memory_bytes / share)?;
+        if let Some(memory) = self.held_memory {
+            sources.hold_groups(memory)?;
         }
         while let Some(input) = sources.next_input()? {
             let (source, kept, rejected) = (self.source, self.kept, self.rejected);
@@ -173,7 +185,11 @@ impl<'a> RowPass<'a> {
             let file = match input {
                 Input::Rows(batch, place) => {
                     self.begin(place, batch.num_rows(), texts)?;
-                    self.pass(&batch, place, sources.take_held().as_ref(), &mut take, &mut reject)?;
+                    let held = sources.take_held();
+                    self.pass(&batch, place, held.as_ref(), &mut take, &mut reject)?;
+                    if let Some(last) = held.filter(HeldRows::is_last) {
+                        take(Step::GroupEnd(last.group.chunks.bytes() as u64))?;
+                    }
                     place.file
                 }
                 Input::BadLines(file, lines) => {
@@ -245,7 +261,7 @@ impl<'a> RowPass<'a> {
         batch: &RecordBatch,
         place: Place,
         held: Option<&HeldRows>,
-        take: &mut impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+        take: &mut impl FnMut(Step<'_>) -> Result<(), Failure>,
         reject: &mut impl FnMut(&Rejected) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let rows = batch.num_rows();
@@ -304,7 +320,7 @@ impl<'a> RowPass<'a> {
         if kept.num_rows() == 0 {
             return Ok(());
         }
-        take(&Kept { source: kept, hashes: &self.hashes, target: &target, held, file: place.file })
+        take(Step::Kept(&Kept { source: kept, hashes: &self.hashes, target: &target, held, file: place.file }))
     }
 
     /// Gives the `broken` rows of `kept` to `reject`, and returns the mask of the others. `numbers` has the position of each row of `kept` in the

@@ -24,6 +24,7 @@ use skein_engine_storage::failure::{OrFailure, OrInternal, internal, of_error};
 use skein_engine_storage::files::{StagedWriter, Unsynced};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::plan::PlanTarget;
+use skein_model::plan::write_properties::WriteProperties;
 use skein_model::problem::Code;
 
 use super::carrying::CarriedRows;
@@ -160,9 +161,23 @@ impl<'a> Sink<'a> {
         })
     }
 
-    /// The format of its files, if they can take whole row groups of the source.
+    /// The format of its files, if they can take whole row groups of the source. Those have neither a stated size, nor the number
+    /// of rows that a Bloom filter is made for.
     pub(super) fn format_for_carrying(&self) -> Option<FileFormat> {
-        (self.uniform && self.sorter.is_none() && self.codec.is_level_free()).then(|| self.format.clone())
+        let stated = WriteProperties(&self.target.properties);
+        let is_layout_free = stated.row_group_bytes().is_none() && stated.bloom_filters().next().is_none();
+        (self.uniform && self.sorter.is_none() && self.codec.is_level_free() && is_layout_free)
+            .then(|| self.format.clone())
+    }
+
+    /// Releases a held row group whose last rows were removed.
+    pub(super) fn stop_carrying(&mut self) -> Result<(), Failure> {
+        for file in &mut self.open {
+            file.encoder
+                .stop_carrying(&mut self.format, &mut self.codec)
+                .map_err(|error| broken(&file.place, &error))?;
+        }
+        Ok(())
     }
 
     /// Writes the next rows of a carried row group.
