@@ -293,7 +293,6 @@ impl FileSurvey {
         account: &mut TextAccount,
         most_rows: u64,
     ) -> Result<(), TextError> {
-        let has_rules = !rules.is_empty();
         let mut records = JsonRecords::new(self.format.allows_nan);
         let mut last_line = 0;
         let sets_bad_lines_aside = account.sets_bad_lines_aside();
@@ -306,9 +305,8 @@ impl FileSurvey {
                     json::check_keys_differ(members).map_err(|why| TextError::Malformed { line, why })?;
                 }
                 let malformed = |RepeatedKey(key)| TextError::Malformed { line, why: json::repeated_key(&key) };
-                self.fields.add_object(members).map_err(malformed)?;
-                if has_rules {
-                    self.fields.add_member_spellings(rules, members);
+                if self.fields.add_object(members).map_err(malformed)? {
+                    self.fields.add_member_spellings(members, rules.keeps_spellings);
                 }
                 if self.fields.names().len() > MAX_COLUMNS {
                     return Err(invalid(line, format!("the objects have more than {MAX_COLUMNS} different keys")));
@@ -410,9 +408,8 @@ impl FileSurvey {
                 }
             }
             for (position, seen) in self.fields.values.iter_mut().enumerate() {
-                seen.add_column(rows.column(position), mark, may_group);
+                seen.add_column(rows.column(position), mark, may_group, settings.rules.keeps_spellings);
             }
-            self.fields.add_spellings(&settings.rules, |position| rows.column(position), mark);
             self.signs.add_block(rows);
             // A writer that quotes with `'` does so in most rows, so one row of each block is enough.
             let is_in_apostrophes = |text: &str| text.len() > 1 && text.starts_with('\'') && text.ends_with('\'');

@@ -114,36 +114,48 @@ fn with_point(text: &str, mark: u8) -> Option<Cow<'_, str>> {
 
 /// Appends the leading digits of `text` to `number`, which may wrap, and returns the rest.
 #[inline(always)]
-fn append_digits<'a>(number: &mut i64, mut text: &'a [u8]) -> &'a [u8] {
+fn append_digits<'a>(number: &mut u64, mut text: &'a [u8]) -> &'a [u8] {
     while let [digit @ b'0'..=b'9', rest @ ..] = text {
-        *number = number.wrapping_mul(10).wrapping_add(i64::from(digit - b'0'));
+        *number = number.wrapping_mul(10).wrapping_add(u64::from(digit - b'0'));
         text = rest;
     }
     text
 }
 
-/// A number of at most 15 digits without an exponent. Its digits and its power of ten are exact as doubles, so their quotient is
-/// rounded correctly.
-#[inline(always)]
-fn short_double(text: &[u8], mark: u8) -> Option<f64> {
-    let is_negative = matches!(text, [b'-', ..]);
-    let text = &text[usize::from(is_negative)..];
-    if text.len() > f64::DIGITS as usize || !text.first()?.is_ascii_digit() {
-        return None;
+/// A [`Numeral`] of at most 15 digits without an exponent.
+pub(super) struct ShortNumber {
+    pub(super) is_negative: bool,
+    /// Those on both sides of the mark.
+    pub(super) digits: u64,
+    /// The number of digits after the mark.
+    pub(super) scale: usize,
+}
+
+impl ShortNumber {
+    #[inline(always)]
+    pub(super) fn parse(text: &[u8], mark: u8) -> Option<Self> {
+        let is_negative = matches!(text, [b'-', ..]);
+        let text = &text[usize::from(is_negative)..];
+        if text.len() > f64::DIGITS as usize || !text.first()?.is_ascii_digit() {
+            return None;
+        }
+        let mut digits = 0;
+        let scale = match append_digits(&mut digits, text) {
+            [] => 0,
+            [_] => return None,
+            [first, rest @ ..] if *first == mark && append_digits(&mut digits, rest).is_empty() => rest.len(),
+            _ => return None,
+        };
+        Some(Self { is_negative, digits, scale })
     }
-    let mut digits = 0;
-    let scale = match append_digits(&mut digits, text) {
-        [] => 0,
-        [first, fraction @ ..] if *first == mark && append_digits(&mut digits, fraction).is_empty() => fraction.len(),
-        _ => return None,
-    };
-    let number = digits as f64 / POWERS_OF_TEN[scale];
-    Some(if is_negative { -number } else { number })
 }
 
 #[inline(always)]
 fn double(text: &str, mark: u8) -> Option<f64> {
-    short_double(text.as_bytes(), mark).or_else(|| any_double(text, mark))
+    let Some(short) = ShortNumber::parse(text.as_bytes(), mark) else { return any_double(text, mark) };
+    // The digits and the power of ten are exact as doubles, so their quotient is rounded correctly.
+    let number = short.digits.cast_signed() as f64 / POWERS_OF_TEN[short.scale];
+    Some(if short.is_negative { -number } else { number })
 }
 
 fn any_double(text: &str, mark: u8) -> Option<f64> {

@@ -5,6 +5,7 @@ mod hints;
 mod json_strings;
 mod known;
 mod repeated;
+mod short_numbers;
 mod spellings;
 mod stored;
 
@@ -73,6 +74,9 @@ pub(super) struct SeenValues {
     /// Collected only where [`skein_model::source::RuleInputs`] asks for them.
     #[serde(skip_serializing_if = "stored::is_default")]
     spellings: skein_model::source::Spellings,
+    /// The numbers that both the summary and its spellings have.
+    #[serde(skip)]
+    numbers: short_numbers::SeenNumbers,
     #[serde(skip_serializing_if = "stored::is_default")]
     counts: hints::ValueCounts,
     /// The form of the first string. Notes never show values.
@@ -192,7 +196,19 @@ impl SeenValues {
         }
     }
 
-    fn add_json(&mut self, value: &Json<'_>) -> Result<(), RepeatedKey> {
+    /// Returns whether the value has a number that may add to the spellings.
+    #[inline(always)]
+    fn add_json(&mut self, value: &Json<'_>) -> Result<bool, RepeatedKey> {
+        match value {
+            Json::Number(text) if self.numbers.contains(text, b'.') => self.counts.convertible += 1,
+            Json::Text(text) if self.kinds & STRING != 0 && columns::is_word(text) => self.counts.others += 1,
+            _ => return self.add_new_json(value),
+        }
+        Ok(false)
+    }
+
+    fn add_new_json(&mut self, value: &Json<'_>) -> Result<bool, RepeatedKey> {
+        let mut has_new_number = matches!(value, Json::Number(_));
         match value {
             Json::Null => {}
             Json::Bool(_) => self.add_typed(BOOLEAN),
@@ -205,7 +221,9 @@ impl SeenValues {
             Json::Array(items) => {
                 self.kinds |= ARRAY;
                 let seen = self.items.get_or_insert_default();
-                items.iter().try_for_each(|item| seen.add_json(item))?;
+                for item in items {
+                    has_new_number |= seen.add_json(item)?;
+                }
             }
             Json::Object(members) if self.kinds & IRREGULAR_OBJECT != 0 => {
                 let entries = self.entries.get_or_insert_default();
@@ -220,11 +238,11 @@ impl SeenValues {
             Json::Object(members) => {
                 self.kinds |= OBJECT;
                 // The keys of a nested object can be data, which a policy may mask.
-                self.fields.add_object(members).map_err(|RepeatedKey(key)| RepeatedKey(form(&key)))?;
+                has_new_number = self.fields.add_object(members).map_err(|RepeatedKey(key)| RepeatedKey(form(&key)))?;
                 self.bound_fields();
             }
         }
-        Ok(())
+        Ok(has_new_number)
     }
 
     fn bound_fields(&mut self) {
@@ -354,9 +372,11 @@ impl SeenFields {
         position
     }
 
-    pub(super) fn add_object(&mut self, members: &Members<'_>) -> Result<(), RepeatedKey> {
+    /// Returns whether the object has a number that may add to the spellings.
+    pub(super) fn add_object(&mut self, members: &Members<'_>) -> Result<bool, RepeatedKey> {
         self.objects += 1;
-        let mut outcome = Ok(());
+        let mut has_new_number = false;
+        let mut repeated = None;
         for (index, (key, value)) in members.iter().enumerate() {
             let is_in_place = self.names.get(index).is_some_and(|name| name == key);
             let position =
@@ -365,11 +385,12 @@ impl SeenFields {
                 return Err(RepeatedKey(key.to_string()));
             }
             // A column of strings can hold an object with a repeated key, so the later members may be read too.
-            if let Err(repeated) = self.values[position].add_json(value) {
-                outcome = Err(repeated);
+            match self.values[position].add_json(value) {
+                Ok(is_new) => has_new_number |= is_new,
+                Err(key) => repeated = Some(key),
             }
         }
-        outcome
+        repeated.map_or(Ok(has_new_number), Err)
     }
 
     /// Adds the fields and values that were seen in another file.

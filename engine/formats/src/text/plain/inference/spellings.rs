@@ -1,9 +1,9 @@
 //! Collects how the numbers of a column are spelled, and reports the facts of its values.
 
-use skein_model::source::{ColumnFacts, Digits, RuleInputs, SourceFacts, Spellings};
+use skein_model::source::{ColumnFacts, Digits, SourceFacts, Spellings};
 use skein_model::types::DataType;
 
-use super::{COMMA, FLOATING, IRREGULAR_OBJECT, NUMBERS, SeenFields, SeenValues};
+use super::{COMMA, FLOATING, IRREGULAR_OBJECT, SeenFields, SeenValues};
 use crate::text::json::tree::{Json, Members};
 use crate::text::plain::values::Numeral;
 
@@ -52,20 +52,25 @@ fn add_number(spellings: &mut Spellings, numeral: &Numeral<'_>, text: &str) {
 }
 
 impl SeenValues {
-    fn add_json_spellings(&mut self, value: &Json<'_>) {
+    /// Adds the spelling of a number that the summary has already.
+    pub(super) fn add_spelling(&mut self, text: &str, mark: u8, keeps_spellings: bool) {
+        if keeps_spellings && let Some(numeral) = Numeral::parse(text, mark) {
+            add_number(&mut self.spellings, &numeral, text);
+        }
+        self.numbers.insert(text, mark, keeps_spellings && !self.spellings.numbers.may_differ);
+    }
+
+    fn add_json_spellings(&mut self, value: &Json<'_>, keeps_spellings: bool) {
         match (value, &mut self.items) {
-            (Json::Number(text), _) => {
-                if let Some(numeral) = Numeral::parse(text, b'.') {
-                    add_number(&mut self.spellings, &numeral, text);
-                }
+            (Json::Number(text), _) if !self.numbers.contains(text, b'.') => {
+                self.add_spelling(text, b'.', keeps_spellings)
             }
-            (Json::Array(items), Some(seen)) => items.iter().for_each(|item| seen.add_json_spellings(item)),
+            (Json::Array(items), Some(seen)) => {
+                items.iter().for_each(|item| seen.add_json_spellings(item, keeps_spellings))
+            }
             // An irregular object is kept as its text.
             (Json::Object(members), _) if self.kinds & IRREGULAR_OBJECT == 0 => {
-                for (key, member) in members.iter() {
-                    let position = self.fields.position(key);
-                    self.fields.values[position].add_json_spellings(member);
-                }
+                self.fields.add_member_spellings(members, keeps_spellings);
             }
             _ => {}
         }
@@ -116,32 +121,13 @@ impl SeenValues {
 }
 
 impl SeenFields {
-    /// Adds a block of CSV to the columns of numbers, if the `rules` ask for their spellings.
-    pub(in crate::text::plain) fn add_spellings<'a, Texts: Iterator<Item = Option<&'a str>>>(
-        &mut self,
-        rules: &RuleInputs,
-        column: impl Fn(usize) -> Texts,
-        mark: u8,
-    ) {
-        for (position, seen) in self.values.iter_mut().enumerate() {
-            if !rules.keeps_spellings || !seen.has_only(NUMBERS) || seen.spellings.is_mixed() {
-                continue;
-            }
-            for text in column(position).flatten() {
-                if let Some(numeral) = Numeral::parse(text, mark) {
-                    add_number(&mut seen.spellings, &numeral, text);
-                }
-            }
-        }
-    }
-
-    /// The same for the members of a JSON object that has been added.
-    pub(in crate::text::plain) fn add_member_spellings(&mut self, rules: &RuleInputs, members: &Members<'_>) {
+    /// Adds the spellings of the numbers in a JSON object that has been added.
+    pub(in crate::text::plain) fn add_member_spellings(&mut self, members: &Members<'_>, keeps_spellings: bool) {
         for (index, (key, value)) in members.iter().enumerate() {
-            if rules.keeps_spellings && !matches!(value, Json::Text(_)) {
+            if !matches!(value, Json::Text(_)) {
                 let is_in_place = self.names.get(index).is_some_and(|name| name == key);
                 let position = if is_in_place { index } else { self.position(key) };
-                self.values[position].add_json_spellings(value);
+                self.values[position].add_json_spellings(value, keeps_spellings);
             }
         }
     }
