@@ -7,18 +7,25 @@ use std::borrow::Cow;
 
 use super::tree::{Json, MAX_DEPTH, Members};
 
-/// Members that there is room for at first: in a row, and in a nested object or array.
+/// The room that a row and an array have at first.
 const ROW_MEMBERS: usize = 16;
-const NESTED_MEMBERS: usize = 4;
+const ARRAY_ITEMS: usize = 8;
 
 /// The members of the object that `text` begins with, and the text behind the object.
 pub(in crate::text) fn members_and_rest(text: &str) -> Option<(Members<'_>, &str)> {
-    Rest::<false> { text, at: 0 }.row()
+    let mut members = Members::new();
+    refill(text, &mut members).map(|rest| (members, rest))
+}
+
+/// The same, over the `members` of an earlier object. Most rows are alike, so their nested values need no new memory.
+pub(in crate::text) fn refill<'a>(text: &'a str, members: &mut Members<'a>) -> Option<&'a str> {
+    Rest::<false> { text, at: 0 }.row(members)
 }
 
 /// The members of an object that fills `text`. It may span lines, and have `NaN`, `Infinity` and `-Infinity`, as Python writes them.
 pub(in crate::text) fn members_with_nan(text: &str) -> Option<Members<'_>> {
-    let (members, rest) = Rest::<true> { text, at: 0 }.row()?;
+    let mut members = Members::new();
+    let rest = Rest::<true> { text, at: 0 }.row(&mut members)?;
     rest.trim_ascii().is_empty().then_some(members)
 }
 
@@ -50,10 +57,11 @@ struct Rest<'a, const LENIENT: bool> {
 
 impl<'a, const LENIENT: bool> Rest<'a, LENIENT> {
     #[inline(always)]
-    fn row(mut self) -> Option<(Members<'a>, &'a str)> {
+    fn row(mut self, members: &mut Members<'a>) -> Option<&'a str> {
         self.expect(b'{')?;
-        let members = self.members(0, ROW_MEMBERS)?;
-        Some((members, self.text.get(self.at..)?))
+        members.reserve(ROW_MEMBERS.saturating_sub(members.len()));
+        self.members(0, members)?;
+        self.text.get(self.at..)
     }
 
     #[inline(always)]
@@ -79,55 +87,83 @@ impl<'a, const LENIENT: bool> Rest<'a, LENIENT> {
         (self.mark()? == mark).then_some(())
     }
 
-    /// The members of an object whose opening brace was read.
-    fn members(&mut self, depth: usize, room: usize) -> Option<Members<'a>> {
+    /// Overwrites `members` with those of an object whose opening brace was read.
+    fn members(&mut self, depth: usize, members: &mut Members<'a>) -> Option<()> {
+        let mut count = 0;
         let mut mark = self.mark()?;
-        if mark == b'}' {
-            return Some(Vec::new());
-        }
-        let mut members = Vec::with_capacity(room);
         while mark == b'"' {
-            let key = self.string()?;
+            if count == members.len() {
+                members.push((Cow::Borrowed(""), Json::Null));
+            }
+            let (key, value) = &mut members[count];
+            count += 1;
+            *key = self.string()?;
             self.expect(b':')?;
             let first = self.mark()?;
-            members.push((key, self.value(first, depth)?));
-            match self.mark()? {
-                b',' => mark = self.mark()?,
-                b'}' => return Some(members),
-                _ => break,
+            self.value(first, depth, value)?;
+            mark = self.mark()?;
+            if mark != b',' {
+                break;
             }
+            mark = self.mark().filter(|next| *next == b'"')?;
         }
-        None
+        if count < members.len() {
+            members.truncate(count);
+        }
+        (mark == b'}').then_some(())
     }
 
-    /// The items of an array whose opening bracket was read.
-    fn items(&mut self, depth: usize) -> Option<Vec<Json<'a>>> {
-        let mut first = self.mark()?;
-        if first == b']' {
-            return Some(Vec::new());
-        }
-        let mut items = Vec::with_capacity(2 * NESTED_MEMBERS);
-        loop {
-            items.push(self.value(first, depth)?);
-            match self.mark()? {
-                b',' => first = self.mark()?,
-                b']' => return Some(items),
-                _ => return None,
+    /// The same for an array.
+    fn items(&mut self, depth: usize, items: &mut Vec<Json<'a>>) -> Option<()> {
+        let mut count = 0;
+        let mut mark = self.mark()?;
+        while mark != b']' {
+            if count == items.len() {
+                items.reserve(ARRAY_ITEMS.saturating_sub(count));
+                items.push(Json::Null);
             }
+            self.value(mark, depth, &mut items[count])?;
+            count += 1;
+            mark = self.mark()?;
+            if mark != b',' {
+                break;
+            }
+            mark = self.mark().filter(|next| *next != b']')?;
         }
+        items.truncate(count);
+        (mark == b']').then_some(())
     }
 
-    /// A value whose `first` byte was read, within a container at `depth`.
+    /// Overwrites `value` with one whose `first` byte was read, within a container at `depth`.
     #[inline(always)]
-    fn value(&mut self, first: u8, depth: usize) -> Option<Json<'a>> {
+    fn value(&mut self, first: u8, depth: usize, value: &mut Json<'a>) -> Option<()> {
+        let may_nest = depth + 1 < MAX_DEPTH;
+        match (first, value) {
+            (b'"', Json::Text(text)) => *text = self.string()?,
+            (b'0'..=b'9', Json::Number(text)) => *text = self.number()?,
+            (b'{', Json::Object(members)) if may_nest => self.members(depth + 1, members)?,
+            (b'[', Json::Array(items)) if may_nest => self.items(depth + 1, items)?,
+            (_, value) => *value = self.new_value(first, depth)?,
+        }
+        Some(())
+    }
+
+    #[inline(always)]
+    fn new_value(&mut self, first: u8, depth: usize) -> Option<Json<'a>> {
         match first {
             b'"' => self.string().map(Json::Text),
             b'N' if LENIENT => self.word(b"aN").map(|()| Json::Number("NaN")),
             b'I' if LENIENT => self.word(b"nfinity").map(|()| Json::Number("Infinity")),
             b'-' if LENIENT && self.peek() == Some(b'I') => self.word(b"Infinity").map(|()| Json::Number("-Infinity")),
             b'-' | b'0'..=b'9' => self.number().map(Json::Number),
-            b'{' if depth + 1 < MAX_DEPTH => self.members(depth + 1, NESTED_MEMBERS).map(Json::Object),
-            b'[' if depth + 1 < MAX_DEPTH => self.items(depth + 1).map(Json::Array),
+            b'{' if depth + 1 < MAX_DEPTH => {
+                let mut members = Members::new();
+                self.members(depth + 1, &mut members).map(|()| Json::Object(members))
+            }
+            b'[' if depth + 1 < MAX_DEPTH => {
+                let mut items = Vec::new();
+                self.items(depth + 1, &mut items).map(|()| Json::Array(items))
+            }
             b'n' => self.word(b"ull").map(|()| Json::Null),
             b't' => self.word(b"rue").map(|()| Json::Bool(true)),
             b'f' => self.word(b"alse").map(|()| Json::Bool(false)),
@@ -251,6 +287,8 @@ mod tests {
         if let Some(found) = members_with_nan(line) {
             assert_eq!(Ok((found, "")), parse_any(line), "{line}");
         }
+        let mut earlier = members_and_rest(LINE).unwrap().0;
+        assert_eq!(refill(line, &mut earlier).map(|rest| (earlier, rest)), members_and_rest(line), "{line}");
         let Some((found, rest)) = members_and_rest(line) else { return false };
         assert!(!line[..line.len() - rest.len()].contains('\n'), "{line}");
         let parsed = parse_any(line).map(|(members, rest)| (members, rest.trim()));

@@ -3,6 +3,7 @@
 
 use std::cell::Cell;
 
+use super::block::BlockLimits;
 use super::decoded::DecodedText;
 use super::invalid;
 use crate::text::json::extent::{Extent, extent};
@@ -35,11 +36,12 @@ impl JsonRecords {
         Self { allows_nan, place: Between::TopLevel, is_beyond_lines: false }
     }
 
-    /// Gives the next object to `take`, with the number of its first line. Returns 1 then, 0 after text that was set aside, and
-    /// `None` at the end. An object that `take` calls malformed is set aside.
+    /// Gives the next objects to `take`, each with the number of its first line. Returns their number, which is 0 after text that
+    /// was set aside, and `None` at the end. An object that `take` calls malformed is set aside.
     pub(super) fn next(
         &mut self,
         text: &mut DecodedText,
+        limits: BlockLimits,
         account: &mut TextAccount,
         take: &mut dyn FnMut(u64, &Members<'_>) -> Result<(), TextError>,
     ) -> Result<Option<usize>, TextError> {
@@ -49,10 +51,15 @@ impl JsonRecords {
                 return if is_closed { Ok(None) } else { Err(invalid(text.line(), "the file ends within an array")) };
             };
             self.place = match (self.place, first) {
-                (Between::TopLevel, b'{') => match take_line(text, self.allows_nan, account, take)? {
-                    None => return self.take_object(text, account, take).map(Some),
-                    rows => return Ok(rows),
-                },
+                (Between::TopLevel, b'{') => {
+                    if let Some(rows) = take_whole_lines(text, limits, account, take)? {
+                        return Ok(Some(rows));
+                    }
+                    return match take_line(text, self.allows_nan, account, take)? {
+                        None => self.take_object(text, account, take).map(Some),
+                        rows => Ok(rows),
+                    };
+                }
                 (Between::ArrayStart | Between::AfterComma, b'{') => {
                     return self.take_object(text, account, take).map(Some);
                 }
@@ -136,7 +143,7 @@ fn parse(json: &str, allows_nan: bool) -> Result<Members<'_>, String> {
     tree::parse_whole(json)
 }
 
-/// Reads an object that ends with its line, or where the next object begins, as most do, and returns its rows. `None` for any other.
+/// Reads an object that ends with its line, or where the next object begins, and returns its rows. `None` for any other.
 #[inline]
 fn take_line(
     text: &mut DecodedText,
@@ -144,16 +151,9 @@ fn take_line(
     account: &mut TextAccount,
     take: &mut dyn FnMut(u64, &Members<'_>) -> Result<(), TextError>,
 ) -> Result<Option<usize>, TextError> {
-    let (json, members) = match whole_line(text.unread()) {
-        Some(found) => found,
-        None => {
-            let Some(length) = text.row_length(object_end)? else { return Ok(None) };
-            let json = &text.unread()[..length];
-            let Ok(members) = parse(json, allows_nan) else { return Ok(None) };
-            (json, members)
-        }
-    };
-    let length = json.len();
+    let Some(length) = text.row_length(object_end)? else { return Ok(None) };
+    let json = &text.unread()[..length];
+    let Ok(members) = parse(json, allows_nan) else { return Ok(None) };
     let rows = rows_taken(take(text.line(), &members), json, account)?;
     if text.unread().as_bytes().get(length) == Some(&b'{') {
         text.advance(length);
@@ -164,15 +164,42 @@ fn take_line(
     Ok(Some(rows))
 }
 
-/// An object that fills the first line of `text`, if that line is complete. Nothing searches for its end beforehand.
-#[inline]
-fn whole_line(text: &str) -> Option<(&str, Members<'_>)> {
+/// Reads objects that fill their lines, as most do, and returns their rows. `None` if the first is no such object, or its line is
+/// not complete. Nothing searches for their ends beforehand.
+fn take_whole_lines(
+    text: &mut DecodedText,
+    limits: BlockLimits,
+    account: &mut TextAccount,
+    take: &mut dyn FnMut(u64, &Members<'_>) -> Result<(), TextError>,
+) -> Result<Option<usize>, TextError> {
     // No limit on the length or the values of a row is reached within a text of this size.
-    let text = &text[..text.floor_char_boundary(MAX_VALUES.min(MAX_LINE_BYTES))];
-    let (members, rest) = quick::members_and_rest(text)?;
-    // A CR at the end of the text may be half of a line break.
-    let is_complete = matches!(rest.as_bytes(), [b'\n', ..] | [b'\r', _, ..]);
-    is_complete.then(|| (&text[..text.len() - rest.len()], members))
+    let unread = &text.unread()[..text.unread().floor_char_boundary(MAX_VALUES.min(MAX_LINE_BYTES))];
+    // The caller must learn of each line that is set aside.
+    let most_rows = if account.sets_bad_lines_aside() { 1 } else { limits.rows };
+    let mut members = Members::new();
+    let mut start = 0;
+    let mut end = 0;
+    let mut lines = 0;
+    let mut rows = 0;
+    while lines < most_rows as u64 && start < limits.bytes {
+        let Some(rest) = quick::refill(&unread[start..], &mut members) else { break };
+        let line_break = match rest.as_bytes() {
+            [b'\r', b'\n', ..] => 2,
+            // A CR at the end of the text may be half of a line break.
+            [b'\n', ..] | [b'\r', _, ..] => 1,
+            _ => break,
+        };
+        end = unread.len() - rest.len();
+        rows += rows_taken(take(text.line() + lines, &members), &unread[start..end], account)?;
+        start = end + line_break;
+        lines += 1;
+    }
+    if lines == 0 {
+        return Ok(None);
+    }
+    text.take(end, lines);
+    account.lines.used += lines;
+    Ok(Some(rows))
 }
 
 /// The offset of the first line break, or of an earlier `{` that begins a second object. Within one valid object, `{` follows `}`

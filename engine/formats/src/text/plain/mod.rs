@@ -176,7 +176,7 @@ impl PlainReader {
                     fields.listed += (members.len() - used) as u64;
                     Ok(())
                 };
-                let rows = records.next(text, account, &mut take)?;
+                let rows = records.next(text, limits, account, &mut take)?;
                 account.fields = fields;
                 Ok(rows)
             }

@@ -286,6 +286,10 @@ impl FileSurvey {
         }
     }
 
+    fn limits(&self, most_rows: u64) -> BlockLimits {
+        BlockLimits { rows: usize::try_from(most_rows - self.rows).unwrap_or(usize::MAX), bytes: usize::MAX }
+    }
+
     fn read_json(
         &mut self,
         text: &mut DecodedText,
@@ -297,6 +301,7 @@ impl FileSurvey {
         let mut last_line = 0;
         let sets_bad_lines_aside = account.sets_bad_lines_aside();
         while self.rows < most_rows {
+            let limits = self.limits(most_rows);
             let mut take = |line: u64, members: &Members<'_>| {
                 self.shares_lines |= line == last_line;
                 last_line = line;
@@ -313,7 +318,7 @@ impl FileSurvey {
                 }
                 Ok(())
             };
-            match records.next(text, account, &mut take)? {
+            match records.next(text, limits, account, &mut take)? {
                 None => break,
                 Some(0) => self.count_bad_lines(account),
                 Some(rows) => self.rows += rows as u64,
@@ -387,9 +392,7 @@ impl FileSurvey {
         let may_widen = rows.dialect().pads_short_rows && !rows.dialect().header;
         let mut has_null_marks = false;
         while self.rows < most_rows {
-            let rows_left = usize::try_from(most_rows - self.rows).unwrap_or(usize::MAX);
-            let limits = BlockLimits { rows: rows_left, bytes: usize::MAX };
-            let Some(count) = rows.next_block(text, limits, account)? else { break };
+            let Some(count) = rows.next_block(text, self.limits(most_rows), account)? else { break };
             if count == 0 {
                 self.count_bad_lines(account);
                 continue;

@@ -279,6 +279,29 @@ fn objects_give_the_same_rows_with_and_without_line_ends() {
 }
 
 #[test]
+fn lines_of_json_keep_their_numbers_and_fill_no_batch_beyond_its_limit() {
+    let columns = [SourceColumn { name: "a".to_owned(), data_type: DataType::Int, partition: false }];
+    for seed in 0..300 {
+        let mut random = Random(seed);
+        let most = 1 + random.place(5);
+        let mut text = String::new();
+        for _ in 0..3 * most {
+            text += random.pick(&["{\"a\":1}", " {\"b\":[{}],\"a\":2}", "{\"a\":3} ", "{\"a\":\n4}", "{}"]);
+            text += random.pick(&["\n", "\n", "\r\n", "\r", "\n\n"]);
+        }
+        let line = 1 + super::decoded::line_breaks(text.as_bytes());
+        text += "{\"a\":0.5}\n";
+        let format = detect(b"{}", &PlainSettings::default()).unwrap();
+        let mut reader = PlainReader::new(stream(text.as_bytes()), &columns, &format).unwrap();
+        for _ in 0..3 {
+            assert_eq!(reader.next_batch(most).unwrap().unwrap().num_rows(), most, "{text:?}");
+        }
+        let error = reader.next_batch(most).unwrap_err().to_string();
+        assert!(error.starts_with(&format!("line {line}: column")), "{text:?}: {error}");
+    }
+}
+
+#[test]
 fn a_blank_may_stand_before_the_zone() {
     let time = |text: &str| super::values::timestamp(format!("2024-01-31 {text}").as_bytes());
     for text in ["10:00:00 UTC", "10:00:00.000 Z", "02:00:00.000 -0800", "11:00:00 +01:00"] {
