@@ -25,7 +25,7 @@ LATENCY_SECONDS = 0.03
 BYTES_PER_SECOND = 80 * MB
 SOURCE = "old/db.db/t"
 TARGET = "new/lake"
-PEERS = {"large": ["duckdb"], "small": ["polars", "duckdb"]}
+PEERS = {"large": ["duckdb"], "zstd": ["duckdb"], "small": ["polars", "duckdb"]}
 # With 20 columns, these make a file of 128 MB.
 LARGE_FILE_ROWS = 1_095_000
 SMALL_FILE_ROWS = 500
@@ -47,17 +47,18 @@ def numbers(first: int, rows: int, columns: int) -> pa.Table:
     return duckdb.sql(f"SELECT {', '.join(values)} FROM range({first}, {first + rows}) r(id)").to_arrow_table()
 
 
-def put_file(store: Store, path: str, rows: pa.Table) -> None:
+def put_file(store: Store, path: str, rows: pa.Table, compression: str = "snappy") -> None:
     sink = pa.BufferOutputStream()
-    pq.write_table(rows, sink, row_group_size=len(rows))
+    pq.write_table(rows, sink, row_group_size=len(rows), compression=compression)
     store.put(f"{SOURCE}/{path}", bytes(sink.getvalue()), age_seconds=86400)
 
 
 def generate(store: Store, shape: str, scale: float) -> None:
-    if shape == "large":
+    if shape in ("large", "zstd"):
         rows = math.ceil(LARGE_FILE_ROWS * scale)
+        compression = "zstd" if shape == "zstd" else "snappy"
         for file in range(4):
-            put_file(store, f"part-{file}.parquet", numbers(file * rows, rows, columns=20))
+            put_file(store, f"part-{file}.parquet", numbers(file * rows, rows, columns=20), compression)
         return
     files = 10 * math.ceil(200 * scale)
     table = numbers(0, files * SMALL_FILE_ROWS, columns=4)

@@ -1,4 +1,4 @@
-"""peer.py duckdb|polars large|small SOURCE TARGET: copies a table to plain Parquet. The `AWS_` variables name the store."""
+"""peer.py duckdb|polars large|zstd|small SOURCE TARGET: copies a table to plain Parquet. The `AWS_` variables name the store."""
 
 from __future__ import annotations
 

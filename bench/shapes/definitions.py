@@ -31,6 +31,16 @@ def by_day(description: str, table: str) -> Shape:
 RANK = "row_number() OVER (PARTITION BY l_orderkey ORDER BY l_linenumber DESC)"
 COPIES = {
     "plain": Shape("TPC-H's `lineitem` in 16 Parquet files, copied unchanged", "lineitem", goal=0.85),
+    "zstd": Shape("`lineitem` in 16 Parquet files that DuckDB compressed with zstd, copied unchanged", "zstd", goal=0.5),
+    "zstd-changed": Shape(
+        "the files in zstd, with an added and a masked column", "zstd", goal=0.5,
+        rules={"schema": {
+            "add": [{"name": "origin", "type": "string", "default": "hive"}],
+            "mask": [{"column": "l_shipmode", "with": "redact"}],
+        }},
+        duckdb_query="SELECT * REPLACE ('***' AS l_shipmode), 'hive' origin FROM t",
+        spark_clause="AS SELECT * EXCEPT (l_shipmode), '***' l_shipmode, 'hive' origin FROM t",
+    ),
     "by-day": by_day("`lineitem`, partitioned by day", "lineitem"),
     "by-month": Shape(
         "`lineitem`, partitioned by month", "lineitem",

@@ -28,7 +28,7 @@ OF_LINEITEM = [
 OF_EVENTS = ["FROM t WHERE id = 4711", "SELECT sum(len(items)) FROM t WHERE device.place.lat < 9",
              "SELECT device.os, max(tags['page']) FROM t GROUP BY 1 ORDER BY 1"]
 QUERIES = {
-    **dict.fromkeys(["lineitem", "skewed", "orc", "csv", "csv_gz"], OF_LINEITEM),
+    **dict.fromkeys(["lineitem", "zstd", "skewed", "orc", "csv", "csv_gz"], OF_LINEITEM),
     "wide": ["SELECT max(c1999) FROM t WHERE c0 = 47", "SELECT count(c5) FROM t WHERE c3 < 100", "SELECT c1, sum(c6) FROM t GROUP BY 1 ORDER BY 1"],
     **dict.fromkeys(["nested", "json"], OF_EVENTS),
     "json_flat": ["FROM t WHERE id = 4711", "SELECT sum(amount) FROM t WHERE status < 100", "SELECT remark, max(url) FROM t GROUP BY 1 ORDER BY 1"],

@@ -58,6 +58,9 @@ def write(table: str, folder: Path, data: Path, scale: float) -> None:
     if table == "lineitem":
         generator = Path(sys.executable).with_name("tpchgen-cli")
         subprocess.run([generator, "parquet", "-s", str(scale), "-T", table, "--parts", "16", "-o", folder.parent], check=True)
+    elif table == "zstd":
+        for file in generate("lineitem", data, scale).iterdir():
+            duckdb.read_parquet(str(file)).write_parquet(str(folder / file.name), compression="zstd", row_group_size=1_000_000)
     elif table == "skewed":
         day = "if(hash(l_orderkey, l_linenumber) % 10 = 0, l_shipdate, DATE '1995-06-17')"
         for file in generate("lineitem", data, scale).iterdir():

@@ -36,6 +36,8 @@ def reshape(shape: str, rows: pl.LazyFrame) -> pl.LazyFrame:
         return rows.sort("l_partkey")
     if shape == "newest":
         return rows.filter(pl.col("l_linenumber") == pl.col("l_linenumber").max().over("l_orderkey"))
+    if shape == "zstd-changed":
+        return rows.with_columns(l_shipmode=pl.lit("***"), origin=pl.lit("hive"))
     if shape == "distinct":
         return rows.unique()
     return rows
