@@ -39,7 +39,7 @@ class Skein:
         (root / "node.yaml").write_text(f"""
 node: {{ listen: "127.0.0.1:{port}", tls: off, dataDir: {root}/node, slots: 2 }}
 connections:
-  legacy: {{ kind: hive-files, warehouse: {root}/legacy }}
+  legacy: {{ kind: hive-files, warehouse: {root}/legacy, writerTimeZone: UTC }}
   lake: {{ kind: iceberg, catalogFile: {root}/catalog.db, warehouse: {root}/lake }}
 """)
         start(stack, [self.programs / "skein-node", "--config", root / "node.yaml"], root / "node.log", self.is_ready)

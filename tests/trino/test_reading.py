@@ -2,7 +2,9 @@
 
 import base64
 import json
+import os
 import shutil
+import subprocess
 import tempfile
 import unittest
 from contextlib import ExitStack
@@ -12,6 +14,7 @@ from pathlib import Path
 
 import duckdb
 import pyarrow.parquet as pq
+from carried import tables
 from servers import Skein, Trino
 
 FILE_ROWS = 1000
@@ -68,8 +71,11 @@ class Reading(unittest.TestCase):
         self.source = self.root / "legacy/music.db" / name
         for number, partition in enumerate(["1", "1", "2", "__HIVE_DEFAULT_PARTITION__"]):
             self.write(partition, number * FILE_ROWS)
+        self.apply(name, self.table, target, **rules)
+
+    def apply(self, name: str, include: str, target: dict | None = None, **rules):
         spec = {
-            "source": {"connection": "legacy", "include": [self.table]},
+            "source": {"connection": "legacy", "include": [include]},
             "target": {"connection": "lake", **(target or {})},
             "approval": {"required": False, "maxRemovedPercent": 100},
             **rules,
@@ -146,6 +152,24 @@ class Reading(unittest.TestCase):
         self.assertEqual(self.files(), {f"file://{path}" for path in self.source.glob("*/*")})
         self.assert_equals_source(FILTERS)
         self.assert_optimize_is_accepted()
+
+    def test_chunks_that_were_carried_over_from_hive_spark_pyarrow_and_duckdb_are_read(self):
+        source = self.root / "legacy/carried.db"
+        tables.write(source, day=0)
+        subprocess.run([os.environ["SPARK_PYTHON"], Path(tables.__file__).with_name("by_spark.py"), source], cwd=self.root, check=True)
+        self.apply("carried", "carried.*", **tables.RULES)
+        self.assertEqual(tables.check(source, self.root / "catalog.db"), [])
+
+        # Tables from INT96 can have other types of timestamp than the reference.
+        names = [name for name, *_ in self.trino.rows("DESCRIBE carried.snappy")]
+        row = ", ".join(f"CAST({name} AS timestamp(6))" if name in ("played", "seen") else name for name in names)
+        reference = self.trino.rows(f"SELECT checksum(ROW({row})) FROM carried.snappy")
+        filters = tables.filters(tables.with_expected_rows(source), "trino")
+        for table in ("hive", "spark", "legacy", "pyarrow", "duckdb"):
+            self.assertEqual(self.trino.rows(f"SELECT checksum(ROW({row})) FROM carried.{table}"), reference, table)
+            for condition, totals in filters.items():
+                query = tables.totals_query(f"carried.{table}", condition)
+                self.assertEqual(self.trino.rows(query), [totals], query)
 
 
 if __name__ == "__main__":

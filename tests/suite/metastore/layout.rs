@@ -1,4 +1,5 @@
 //! Spark finds nothing to compact in a table that is handed over after many small rounds, and agrees with its statistics.
+//! It also reads the column chunks that were carried over from several writers.
 
 use serde_json::{Value, json};
 use skein_tests::{Options, World, contents, policy, sized};
@@ -72,4 +73,41 @@ fn a_table_that_is_handed_over_after_many_small_rounds_needs_no_compaction() {
     let counts = distinct_counts(&world);
     spark.run("CALL layout.system.compute_table_stats('music.plays')");
     assert_eq!(counts, distinct_counts(&world));
+}
+
+#[test]
+fn spark_finds_the_rows_of_chunks_that_were_carried_over_from_hive_spark_pyarrow_and_duckdb() {
+    let spark = Metastore::shared();
+    let world = World::empty();
+    let source = world.warehouse().join("carried.db").display().to_string();
+    let written = world.readers.document("carried/tables.py", &["write", &source, "0"]);
+    let writer = concat!(env!("CARGO_MANIFEST_DIR"), "/python/carried/by_spark.py");
+    spark.run(&format!("!python import runpy\nrunpy.run_path({})['write'](spark, {})", json!(writer), json!(source)));
+
+    let legacy =
+        format!("    kind: hive-files\n    warehouse: {}\n    writerTimeZone: UTC\n", world.warehouse().display());
+    let lake = json!({ "kind": "iceberg", "catalogFile": world.catalog(), "catalogName": "carrying", "warehouse": world.lake() });
+    let options = Options { legacy: Some(legacy), further: Some(json!({ "carrying": lake })), ..Options::default() };
+    let node = world.start_with(&options);
+    let rules = format!("schema: {}", written["rules"]["schema"]);
+    node.cli.migrate(&policy("carried", "carried.*", &rules).replace("connection: lake", "connection: carrying"));
+    let catalog = world.catalog().display().to_string();
+    assert_eq!(world.readers.document("carried/tables.py", &["check", &source, &catalog]), json!([]));
+
+    add_catalogs(spark, &world, "carrying", "unused");
+    // Tables from INT96 can have other types of timestamp than the reference.
+    let checksum = |table: &str| {
+        let row = "to_json(struct(* EXCEPT (played, seen))), string(played), string(seen)";
+        spark.ask(&format!("SELECT sum(hash({row})) FROM carrying.carried.{table}"))
+    };
+    let reference = checksum("snappy");
+    assert!(reference[0][0].is_i64(), "{reference}");
+    let filters = written["filters"].as_object().expect("it has totals by filter");
+    for table in ["hive", "spark", "legacy", "pyarrow", "duckdb"] {
+        assert_eq!(checksum(table), reference, "{table}");
+        for (filter, totals) in filters {
+            let query = format!("SELECT count(*), coalesce(sum(id), 0) FROM carrying.carried.{table} WHERE {filter}");
+            assert_eq!(spark.ask(&query), json!([totals]), "{query}");
+        }
+    }
 }

@@ -3,6 +3,7 @@
 mod appending;
 mod arrivals;
 mod bad_input;
+mod carrying;
 mod changing;
 mod computing;
 mod disclosing;
