@@ -155,7 +155,8 @@ class Reading(unittest.TestCase):
 
     def test_chunks_that_were_carried_over_from_hive_spark_pyarrow_and_duckdb_are_read(self):
         source = self.root / "legacy/carried.db"
-        tables.write(source, day=0)
+        for day in (0, 1):
+            tables.write(source, day)
         subprocess.run([os.environ["SPARK_PYTHON"], Path(tables.__file__).with_name("by_spark.py"), source], cwd=self.root, check=True)
         self.apply("carried", "carried.*", **tables.RULES)
         self.assertEqual(tables.check(source, self.root / "catalog.db"), [])

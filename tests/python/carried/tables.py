@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The same rows from several Parquet writers, whose column chunks Skein carries over, and what readers must find in the copies.
 
-  tables.py write FOLDER DAY        adds a partition to the tables of pyarrow and DuckDB; prints the rules and Spark's filters
+  tables.py write FOLDER DAY        adds the partition 0 or 1 to the tables of pyarrow and DuckDB; prints the rules
+  tables.py filters FOLDER READER   prints filters in the reader's dialect, with the totals of their rows
   tables.py check FOLDER CATALOG    prints each fault of the copies: in their bytes, or in the rows of DuckDB and pyiceberg
 
 `by_spark.py` adds the tables of Hive and Spark. The table `snappy` is encoded again as a whole, and is the reference for the rows.
@@ -10,6 +11,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import sys
 from collections import defaultdict
@@ -23,9 +25,10 @@ import pyarrow.parquet as pq
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 import iceberg_target  # noqa: E402
 
-# Row groups of fewer than 50,000 rows are not carried. DuckDB makes multiples of 2,048.
-GROUP_ROWS = 51_200
-DAY_ROWS = 2 * GROUP_ROWS
+# A row group of fewer than 50,000 rows is carried only if it is alone in its file. DuckDB makes multiples of 2,048.
+IS_FULL = os.environ.get("SKEIN_TEST_SIZE") == "full"
+GROUP_ROWS = 51_200 if IS_FULL else 4_096
+DAY_ROWS = 2 * GROUP_ROWS if IS_FULL else GROUP_ROWS
 # Most values ascend, so each row group has bounds of its own. Only the second row group has NaN, and only the first has old days.
 COLUMNS = f"""
     i AS id,
@@ -34,13 +37,13 @@ COLUMNS = f"""
     i >= {GROUP_ROWS} AS liked,
     if(i % 11 = 5, NULL, printf('%06d', i) || ' is longer than a bound: ' || repeat('é', 30)) AS title,
     ['Blues', 'Jazz', 'Été', NULL][1 + i % 3 + i // {GROUP_ROWS} % 2] AS genre,
-    if(i % {GROUP_ROWS} < 3000, 'none', left(md5(i::VARCHAR), 6)) AS note,
+    if(i % {GROUP_ROWS} < 1500, 'none', left(md5(i::VARCHAR), 6)) AS note,
     if(i < {GROUP_ROWS}, NULL, i)::INT AS sparse,
-    ((i - 30000) * 0.25)::DECIMAL(9, 2) AS price,
-    ((i - 30000) * 1000000.0625)::DECIMAL(18, 4) AS fee,
-    ((i - 30000)::HUGEINT * 100000000000000000)::DECIMAL(38, 4) AS wide,
-    ((i - 30000) / 8)::FLOAT AS ratio,
-    if(i = {GROUP_ROWS} + 7, 'NaN'::DOUBLE, (i - 30000) / 8) AS score,
+    ((i - 3000) * 0.25)::DECIMAL(9, 2) AS price,
+    ((i - 3000) * 1000000.0625)::DECIMAL(18, 4) AS fee,
+    ((i - 3000)::HUGEINT * 100000000000000000)::DECIMAL(38, 4) AS wide,
+    ((i - 3000) / 8)::FLOAT AS ratio,
+    if(i = {GROUP_ROWS} + 7, 'NaN'::DOUBLE, (i - 3000) / 8) AS score,
     DATE '1969-12-01' + (i // 50)::INT AS released,
     if(i < 9, DATE '1000-01-01', DATE '1900-01-01') + i::INT AS founded,
     TIMESTAMP '1969-12-31 23:35:00' + to_microseconds(i * 1000001) AS played,
@@ -91,7 +94,7 @@ ENCODED = {
     "snappy": COMMON,
 }
 BOUNDED = ["id", "plays", "name", "sparse", "price", "fee", "wide", "ratio", "score", "released", "founded", "played"]
-CONDITIONS = ["id >= 0", "dt = '0' AND liked = true", "genre = 'Été'", "genre IS NULL", "sparse IS NULL", "note = 'none'", "album.n = 51199"]
+CONDITIONS = ["id >= 0", "dt = '1' AND liked = true", "genre = 'Été'", "genre IS NULL", "sparse IS NULL", "note = 'none'", "album.n = 4095"]
 # In DuckDB and Spark, NaN is greater than every number, so bounds that leave it out would hide its row.
 IS_NAN = {"duckdb": "score > 1e9", "spark": "score > 1e9", "trino": "is_nan(score)", "pyiceberg": "score IS NAN"}
 
@@ -113,7 +116,7 @@ def write(folder: Path, day: int) -> None:
     database.table("source").write_parquet(file("duckdb"), compression="zstd", row_group_size=GROUP_ROWS)
     rows = database.table("source").to_arrow_table()
     options = {"row_group_size": GROUP_ROWS, "dictionary_pagesize_limit": 4096, "store_schema": False}
-    pq.write_table(rows, file("pyarrow"), compression="zstd", write_page_index=True, max_rows_per_page=5000, **options)
+    pq.write_table(rows, file("pyarrow"), compression="zstd", write_page_index=True, max_rows_per_page=1000, **options)
     pq.write_table(rows, file("second_version"), compression="zstd", data_page_version="2.0", **options)
     pq.write_table(rows, file("snappy"), compression="snappy", **options)
 
@@ -205,8 +208,10 @@ def faults_of_rows(database: duckdb.DuckDBPyConnection, entry: iceberg_target.En
     for condition, totals in wanted["duckdb"].items():
         if list(database.sql(totals_query(by_duckdb, condition)).fetchone()) != totals:
             yield f"DuckDB finds other rows with {condition}"
+    # pyiceberg wants a zone in a literal exactly if the column has one.
+    zone = "+00:00" if str(table.schema().find_type("played")) == "timestamptz" else ""
     for condition, totals in wanted["pyiceberg"].items():
-        ids = table.scan(condition, selected_fields=("id",)).to_arrow()["id"].to_pylist()
+        ids = table.scan(re.sub(r"(T[\d:.]+)'", rf"\1{zone}'", condition), selected_fields=("id",)).to_arrow()["id"].to_pylist()
         if [len(ids), sum(ids)] != totals:
             yield f"pyiceberg finds other rows with {condition}"
 
@@ -229,6 +234,8 @@ if __name__ == "__main__":
     command, place, argument = sys.argv[1:]
     if command == "write":
         write(Path(place), int(argument))
-        print(json.dumps({"rules": RULES, "filters": filters(with_expected_rows(Path(place)), "spark")}))
+        print(json.dumps({"rules": RULES}))
+    elif command == "filters":
+        print(json.dumps(filters(with_expected_rows(Path(place)), argument)))
     else:
         print(json.dumps(check(Path(place), Path(argument))))

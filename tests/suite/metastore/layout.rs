@@ -80,7 +80,10 @@ fn spark_finds_the_rows_of_chunks_that_were_carried_over_from_hive_spark_pyarrow
     let spark = Metastore::shared();
     let world = World::empty();
     let source = world.warehouse().join("carried.db").display().to_string();
-    let written = world.readers.document("carried/tables.py", &["write", &source, "0"]);
+    let tables =
+        |command: &str, argument: &str| world.readers.document("carried/tables.py", &[command, &source, argument]);
+    tables("write", "0");
+    let written = tables("write", "1");
     let writer = concat!(env!("CARGO_MANIFEST_DIR"), "/python/carried/by_spark.py");
     spark.run(&format!("!python import runpy\nrunpy.run_path({})['write'](spark, {})", json!(writer), json!(source)));
 
@@ -92,7 +95,7 @@ fn spark_finds_the_rows_of_chunks_that_were_carried_over_from_hive_spark_pyarrow
     let rules = format!("schema: {}", written["rules"]["schema"]);
     node.cli.migrate(&policy("carried", "carried.*", &rules).replace("connection: lake", "connection: carrying"));
     let catalog = world.catalog().display().to_string();
-    assert_eq!(world.readers.document("carried/tables.py", &["check", &source, &catalog]), json!([]));
+    assert_eq!(tables("check", &catalog), json!([]));
 
     add_catalogs(spark, &world, "carrying", "unused");
     // Tables from INT96 can have other types of timestamp than the reference.
@@ -102,10 +105,10 @@ fn spark_finds_the_rows_of_chunks_that_were_carried_over_from_hive_spark_pyarrow
     };
     let reference = checksum("snappy");
     assert!(reference[0][0].is_i64(), "{reference}");
-    let filters = written["filters"].as_object().expect("it has totals by filter");
+    let filters = tables("filters", "spark");
     for table in ["hive", "spark", "legacy", "pyarrow", "duckdb"] {
         assert_eq!(checksum(table), reference, "{table}");
-        for (filter, totals) in filters {
+        for (filter, totals) in filters.as_object().expect("it has totals by filter") {
             let query = format!("SELECT count(*), coalesce(sum(id), 0) FROM carrying.carried.{table} WHERE {filter}");
             assert_eq!(spark.ask(&query), json!([totals]), "{query}");
         }
