@@ -21,6 +21,9 @@ from pathlib import Path
 
 import duckdb
 import pyarrow.parquet as pq
+from thrift.protocol.TCompactProtocol import TCompactProtocol
+from thrift.Thrift import TType
+from thrift.transport.TTransport import TMemoryBuffer
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 import iceberg_target  # noqa: E402
@@ -116,7 +119,8 @@ def write(folder: Path, day: int) -> None:
     database.table("source").write_parquet(file("duckdb"), compression="zstd", row_group_size=GROUP_ROWS)
     rows = database.table("source").to_arrow_table()
     options = {"row_group_size": GROUP_ROWS, "dictionary_pagesize_limit": 4096, "store_schema": False}
-    pq.write_table(rows, file("pyarrow"), compression="zstd", write_page_index=True, max_rows_per_page=1000, **options)
+    # Without a page index, pyarrow puts statistics into the page headers.
+    pq.write_table(rows, file("pyarrow"), compression="zstd", write_page_index=day == 1, max_rows_per_page=1000, **options)
     pq.write_table(rows, file("second_version"), compression="zstd", data_page_version="2.0", **options)
     pq.write_table(rows, file("snappy"), compression="snappy", **options)
 
@@ -168,20 +172,42 @@ def totals_query(table: str, condition: str) -> str:
     return f"SELECT count(*), coalesce(sum(id), 0) FROM {table} WHERE {condition}"
 
 
+def page_bodies(chunk: bytes) -> bytes:
+    """A chunk without its page headers, from which Skein removes the statistics."""
+    compressed_size_field = 3
+    stream = TMemoryBuffer(chunk)
+    header = TCompactProtocol(stream)
+    # Otherwise `skip` would decode the bounds as UTF-8.
+    header.readString = header.readBinary
+    bodies = b""
+    while stream.cstringio_buf.tell() < len(chunk):
+        header.readStructBegin()
+        while (field := header.readFieldBegin())[1] != TType.STOP:
+            if field[2] == compressed_size_field:
+                size = header.readI32()
+            else:
+                header.skip(field[1])
+            header.readFieldEnd()
+        header.readStructEnd()
+        bodies += stream.read(size)
+    return bodies
+
+
 def chunks(file: Path) -> Iterator[tuple[str, bytes]]:
-    """The stored bytes of each column chunk, with the path of its column up to the first list or map."""
+    """The compressed pages of each column chunk, with the path of its column up to the first list or map."""
     content = file.read_bytes()
     footer = pq.read_metadata(file)
     for group in range(footer.num_row_groups):
         for column in range(footer.num_columns):
             chunk = footer.row_group(group).column(column)
             start = chunk.dictionary_page_offset or chunk.data_page_offset
-            yield re.split(r"\.(?:list|bag|array|key_value)\b", chunk.path_in_schema)[0], content[start : start + chunk.total_compressed_size]
+            path = re.split(r"\.(?:list|bag|array|key_value)\b", chunk.path_in_schema)[0]
+            yield path, page_bodies(content[start : start + chunk.total_compressed_size])
 
 
 def faults_of_bytes(source: Path, copies: list[Path]) -> Iterator[str]:
-    written = b"".join(copy.read_bytes() for copy in copies)
     new_chunks = {chunk for copy in copies for _, chunk in chunks(copy)}
+    written = b"".join([*new_chunks, *(copy.read_bytes() for copy in copies)])
     is_carried = defaultdict(list)
     for file in source.glob("*/[!._]*"):
         for column, chunk in chunks(file):
