@@ -19,6 +19,10 @@ const FEW_DISTINCT: usize = 28 * 1024;
 const STRING_DICTIONARY_BYTES: usize = 8 * DICTIONARY_BYTES;
 /// [`FEW_DISTINCT`] longer strings would take too much memory for a dictionary that may be given up.
 const LONG_STRING_BYTES: usize = 112;
+/// Beside strings of this mean length, indexes cost little.
+const COSTLY_STRING_BYTES: usize = 64;
+/// The share of such strings' bytes up to which their dictionary pays from the start.
+const COSTLY_STRINGS_PERCENT: usize = 70;
 
 /// The first values of a chunk, without nulls.
 pub(super) struct Sample<'a> {
@@ -26,6 +30,8 @@ pub(super) struct Sample<'a> {
     /// Length of the dictionary.
     pub(super) distinct: usize,
     pub(super) dictionary_bytes: usize,
+    /// The size of the values without a dictionary.
+    pub(super) plain_bytes: usize,
     /// Values that the whole chunk is expected to have.
     pub(super) expected_values: usize,
     pub(super) content: Content,
@@ -44,13 +50,19 @@ pub(super) fn is_judged_early(distinct: usize, dictionary_bytes: usize) -> bool 
 
 /// Whether the chunk is expected to be smaller with its dictionary.
 pub(super) fn dictionary_pays(sample: &Sample<'_>) -> bool {
-    let Sample { indexes, distinct, dictionary_bytes, expected_values, content } = *sample;
+    let Sample { indexes, distinct, dictionary_bytes, plain_bytes, expected_values, content } = *sample;
     if indexes.is_empty() || distinct * MANY_REPEATS <= indexes.len() {
         return true;
     }
     let spread = Spread::of(sample);
     if content != Content::Bytes && spread.is_clustered() && is_grouped(sample) {
         return false;
+    }
+    // Skewed values, such as URLs, have no end of rare ones, so the estimate below would refuse them. Yet zstd would store the
+    // popular ones again in every page, and take twice as long.
+    let are_costly = dictionary_bytes >= distinct * COSTLY_STRING_BYTES;
+    if are_costly && !spread.is_clustered() && dictionary_bytes * 100 <= plain_bytes * COSTLY_STRINGS_PERCENT {
+        return true;
     }
     let percent = match content {
         _ if spread.is_clustered() => CLUSTERED_PERCENT,
@@ -155,6 +167,7 @@ mod tests {
                 indexes: &indexes,
                 distinct: dictionary.len(),
                 dictionary_bytes: dictionary.len() * width,
+                plain_bytes: seen * width,
                 expected_values,
                 content: if width == 8 { Content::Words64 } else { Content::Bytes },
             })
@@ -186,6 +199,14 @@ mod tests {
         assert!(!pays(8, SEEN, CHUNK, |row, random| row / 3 + random.below(600)));
         assert!(pays(8, SEEN, CHUNK, |row, random| row / 10 + random.below(600)));
         assert!(pays(8, SEEN, CHUNK, |row, _| row / 100));
+    }
+
+    #[test]
+    fn skewed_strings_keep_a_dictionary_if_they_are_long() {
+        let skewed = |_, random: &mut Random| 3e6_f64.powf(random.below(1_000_000) as f64 / 1e6) as u64;
+        assert!(pays(160, SEEN, CHUNK, skewed));
+        assert!(!pays(60, SEEN, CHUNK, skewed));
+        assert!(!pays(160, SEEN, CHUNK, |row, _| row / 2));
     }
 
     #[test]

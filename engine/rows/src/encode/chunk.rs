@@ -238,6 +238,7 @@ impl Chunk {
             indexes: &self.page.indexes,
             distinct: dictionary.len(),
             dictionary_bytes: dictionary.bytes(self.physical),
+            plain_bytes: dictionary.plain_bytes(&self.page.indexes, self.physical),
             expected_values: (seen.saturating_mul(rows) / self.page.rows).max(seen),
             content: self.physical.content(),
         };
@@ -245,11 +246,11 @@ impl Chunk {
             return Ok(());
         }
         self.is_refused = seen >= TELLING_VALUES;
-        let indexes = std::mem::take(&mut self.page.indexes);
-        if !dictionary.unfold(&indexes, self.physical, UNFOLDED_BYTES, self.page.plain()) {
-            self.page.indexes = indexes;
+        if sample.plain_bytes > UNFOLDED_BYTES {
             return self.end_dictionary(codec);
         }
+        let indexes = std::mem::take(&mut self.page.indexes);
+        dictionary.unfold(&indexes, self.physical, self.page.plain());
         dictionary.add_to(&mut self.bounds);
         self.dictionary = None;
         Ok(())

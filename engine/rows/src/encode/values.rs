@@ -122,22 +122,24 @@ impl Dictionary {
         }
     }
 
-    /// Appends the values that `indexes` mean to `plain`. Returns false instead if they are strings of more than `most` bytes.
-    pub(super) fn unfold(&self, indexes: &[u32], physical: Physical, most: usize, plain: &mut Vec<u8>) -> bool {
+    /// Bytes of the values that `indexes` mean, in plain form.
+    pub(super) fn plain_bytes(&self, indexes: &[u32], physical: Physical) -> usize {
+        match self {
+            Self::Words(_) if physical == Physical::Word32 => indexes.len() * 4,
+            Self::Words(_) => indexes.len() * 8,
+            Self::Texts(texts) => texts.bytes_of(indexes) + LENGTH_BYTES * indexes.len(),
+        }
+    }
+
+    /// Appends the values that `indexes` mean to `plain`.
+    pub(super) fn unfold(&self, indexes: &[u32], physical: Physical, plain: &mut Vec<u8>) {
+        plain.reserve(self.plain_bytes(indexes, physical));
         match self {
             Self::Words(words) => {
                 put_words(plain, indexes.iter().map(|index| words.words()[*index as usize]), physical)
             }
-            Self::Texts(texts) => {
-                let bytes = texts.bytes_of(indexes) + LENGTH_BYTES * indexes.len();
-                if bytes > most {
-                    return false;
-                }
-                plain.reserve(bytes);
-                indexes.iter().for_each(|index| put_bytes(plain, texts.get(*index)));
-            }
+            Self::Texts(texts) => indexes.iter().for_each(|index| put_bytes(plain, texts.get(*index))),
         }
-        true
     }
 }
 
