@@ -3,6 +3,8 @@
 //! In: batches. Out: a hash a row, or their sum. Holds: [`RowHasher`]. Not here: the encoding
 //! itself (`row_bytes`), the walk over a batch (`row_encoder`).
 
+use std::sync::Arc;
+
 use arrow::array::RecordBatch;
 use arrow::datatypes::Schema;
 use skein_model::sums::RowSum;
@@ -20,7 +22,7 @@ const COLUMNS_AT_ONCE: usize = 32;
 /// So many rows of a narrow table fit into the second-level cache.
 const PREFETCHED_ROWS: usize = 256;
 
-/// Takes the hashes of some rows, with the number of the part that they end with.
+/// Takes the hashes of some rows, with the number of the ending that they have.
 type Found<'a> = dyn FnMut(usize, &[u128]) + 'a;
 
 /// Computes `row128` over some columns of batches of one schema. Reuse it: it keeps its buffers.
@@ -63,32 +65,40 @@ impl RowHasher {
         Ok(())
     }
 
-    /// Adds all rows of `batch` to `sum`, and replaces `out` with the hash of each row's `first` selected columns.
+    /// Adds all rows of `batch` to `sum`, and returns the sum that `other` has for the same rows of `other_batch`. Where both begin with
+    /// the very same arrays, one encoding of these serves both.
     ///
     /// # Errors
     /// As [`RowHasher::hash`]; `sum` is unchanged then.
-    pub fn add_and_hash_first(
+    pub fn add_beside(
         &mut self,
         batch: &RecordBatch,
         sum: &mut RowSum,
-        first: usize,
-        out: &mut Vec<u128>,
-    ) -> Result<(), ChecksumError> {
+        other: &mut Self,
+        other_batch: &RecordBatch,
+    ) -> Result<RowSum, ChecksumError> {
         let arrays = self.selection.arrays(batch)?;
-        let values = self.selection.values(&arrays, batch.num_rows())?;
-        let shape = ChecksumError::Shape { what: "columns", expected: first, found: values.len() };
-        let (first, rest) = values.split_at_checked(first).ok_or(shape)?;
-        out.clear();
-        if rest.is_empty() {
-            hash_rows(&mut self.scratch, first, batch.num_rows(), |hashes| out.extend_from_slice(hashes));
-            add_all(sum, out);
+        let other_arrays = other.selection.arrays(other_batch)?;
+        let shared = arrays.iter().zip(&other_arrays).take_while(|(one, other)| Arc::ptr_eq(one, other)).count();
+        let rows = batch.num_rows();
+        let mut other_sum = RowSum::default();
+        if shared == arrays.len() && shared == other_arrays.len() {
+            self.add(batch, &mut other_sum)?;
+            sum.merge(&other_sum);
+        } else if 2 * shared <= other_arrays.len() {
+            // A slot has room for both endings, so long ones would leave room for fewer rows.
+            other.add(other_batch, &mut other_sum)?;
+            self.add(batch, sum)?;
         } else {
-            hash_parts(&mut self.scratch, &[first, rest], batch.num_rows(), &mut |part, hashes| match part {
-                0 => out.extend_from_slice(hashes),
-                _ => add_all(sum, hashes),
-            });
+            let values = self.selection.values(&arrays, rows)?;
+            let (beginning, ending) = values.split_at(shared);
+            let other_values = |position| other.selection.one(position, &other_arrays[position], rows);
+            let other_ending = (shared..other_arrays.len()).map(other_values).collect::<Result<Vec<_>, _>>()?;
+            let sums = &mut [sum, &mut other_sum];
+            let found = &mut |ending: usize, hashes: &[u128]| add_all(sums[ending], hashes);
+            hash_endings(&mut self.scratch, beginning, &[ending, &other_ending], rows, found);
         }
-        Ok(())
+        Ok(other_sum)
     }
 
     /// Adds each column of `batch` by itself to the sum at its position in `sums`: a row of that one column.
@@ -111,19 +121,25 @@ impl RowHasher {
 
 /// Gives the hashes of `rows` rows of `columns` to `found`, in their order.
 fn hash_rows(scratch: &mut Scratch, columns: &[Values], rows: usize, mut found: impl FnMut(&[u128])) {
-    hash_parts(scratch, &[columns], rows, &mut |_, hashes| found(hashes));
+    hash_endings(scratch, columns, &[&[]], rows, &mut |_, hashes| found(hashes));
 }
 
-/// Hashes each of `rows` rows after each of `parts`: the columns of that part and of all before it.
-fn hash_parts(scratch: &mut Scratch, parts: &[&[Values]], rows: usize, found: &mut Found<'_>) {
-    let mut columns: Vec<&Values> = Vec::new();
-    let mut stops = Vec::new();
-    for part in parts {
-        columns.extend(*part);
+/// Hashes each of `rows` rows once for each of `endings`: the columns of `beginning`, and then those of that ending.
+fn hash_endings(
+    scratch: &mut Scratch,
+    beginning: &[Values],
+    endings: &[&[Values]],
+    rows: usize,
+    found: &mut Found<'_>,
+) {
+    let mut columns = Vec::from_iter(beginning);
+    let mut stops = vec![columns.len()];
+    for ending in endings {
+        columns.extend(*ending);
         stops.push(columns.len());
     }
     if columns.len() > MAX_NARROW_COLUMNS {
-        return hash_wide(scratch, parts, rows, found);
+        return hash_wide(scratch, beginning, endings, rows, found);
     }
     columns.iter().for_each(|column| column.prefetch());
     let encoder = RowEncoder::new(columns.iter().copied(), &(0..rows));
@@ -131,12 +147,12 @@ fn hash_parts(scratch: &mut Scratch, parts: &[&[Values]], rows: usize, found: &m
     for first in (0..rows).step_by(PREFETCHED_ROWS) {
         let block = first..rows.min(first + PREFETCHED_ROWS);
         columns.iter().for_each(|column| column.prefetch_rows(block.clone()));
-        encoder.encode(block, &stops, scratch, &mut |part, codes| match codes {
+        encoder.encode(block, &stops, scratch, &mut |ending, codes| match codes {
             Codes::Slots { buffer, starts, ends } => {
                 hash_slots(buffer, starts, ends, &mut hashes);
-                found(part, &hashes[..starts.len()]);
+                found(ending, &hashes[..starts.len()]);
             }
-            Codes::Long(code) => found(part, &[XxHash3_128::oneshot(code)]),
+            Codes::Long(code) => found(ending, &[XxHash3_128::oneshot(code)]),
         });
     }
 }
@@ -155,29 +171,44 @@ fn hash_slots(buffer: &Buffer, starts: &[Position], ends: &[Position], hashes: &
 }
 
 /// Where few whole rows fit into the buffer, some columns at a time are encoded and appended to their rows.
-fn hash_wide(scratch: &mut Scratch, parts: &[&[Values]], rows: usize, found: &mut Found<'_>) {
-    let pieces = parts.iter().map(|part| {
-        Vec::from_iter(part.chunks(COLUMNS_AT_ONCE).map(|columns| (columns, RowEncoder::new(columns, &(0..rows)))))
-    });
-    let pieces: Vec<_> = pieces.collect();
+fn hash_wide(scratch: &mut Scratch, beginning: &[Values], endings: &[&[Values]], rows: usize, found: &mut Found<'_>) {
+    let beginning = Pieces::new(beginning, rows);
+    let endings = Vec::from_iter(endings.iter().map(|ending| Pieces::new(ending, rows)));
     let mut whole: Vec<Vec<u8>> = vec![Vec::new(); ROWS_AT_ONCE];
     for first in (0..rows).step_by(ROWS_AT_ONCE) {
         whole.truncate(rows - first);
         whole.iter_mut().for_each(Vec::clear);
+        beginning.append(first, scratch, &mut whole);
+        let lengths = Vec::from_iter(whole.iter().map(Vec::len));
+        for (number, ending) in endings.iter().enumerate() {
+            whole.iter_mut().zip(&lengths).for_each(|(code, length)| code.truncate(*length));
+            ending.append(first, scratch, &mut whole);
+            found(number, &Vec::from_iter(whole.iter().map(|code| XxHash3_128::oneshot(code))));
+        }
+    }
+}
+
+/// Columns in pieces of [`COLUMNS_AT_ONCE`], each with its encoder.
+struct Pieces<'a>(Vec<(&'a [Values], RowEncoder<'a>)>);
+
+impl<'a> Pieces<'a> {
+    fn new(columns: &'a [Values], rows: usize) -> Self {
+        Self(columns.chunks(COLUMNS_AT_ONCE).map(|piece| (piece, RowEncoder::new(piece, &(0..rows)))).collect())
+    }
+
+    /// Appends the codes of the rows from `first` on to `whole`, which has an entry for each.
+    fn append(&self, first: usize, scratch: &mut Scratch, whole: &mut [Vec<u8>]) {
         let block = first..first + whole.len();
-        for (part, pieces) in pieces.iter().enumerate() {
-            for (columns, encoder) in pieces {
-                columns.iter().for_each(|column| column.prefetch_rows(block.clone()));
-                let mut unfilled = whole.iter_mut();
-                let mut append = |code: &[u8]| unfilled.next().expect("each row has one code").extend_from_slice(code);
-                encoder.encode(block.clone(), &[columns.len()], scratch, &mut |_, codes| match codes {
-                    Codes::Slots { buffer, starts, ends } => {
-                        starts.iter().zip(ends).for_each(|(from, to)| append(&buffer[(*from).into()..(*to).into()]));
-                    }
-                    Codes::Long(code) => append(code),
-                });
-            }
-            found(part, &Vec::from_iter(whole.iter().map(|code| XxHash3_128::oneshot(code))));
+        for (columns, encoder) in &self.0 {
+            columns.iter().for_each(|column| column.prefetch_rows(block.clone()));
+            let mut unfilled = whole.iter_mut();
+            let mut append = |code: &[u8]| unfilled.next().expect("each row has one code").extend_from_slice(code);
+            encoder.encode(block.clone(), &[0, columns.len()], scratch, &mut |_, codes| match codes {
+                Codes::Slots { buffer, starts, ends } => {
+                    starts.iter().zip(ends).for_each(|(from, to)| append(&buffer[(*from).into()..(*to).into()]));
+                }
+                Codes::Long(code) => append(code),
+            });
         }
     }
 }

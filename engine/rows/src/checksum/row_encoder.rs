@@ -64,8 +64,8 @@ impl<'a> RowEncoder<'a> {
         Self { columns, room, measured }
     }
 
-    /// Gives the codes of `rows` to `take`, some rows at a time. Each of the ascending `stops` is a number of columns:
-    /// `take` gets the stop's index, and the codes of the columns before it.
+    /// Gives the codes of `rows` to `take`, some rows at a time. The ascending `stops` divide the columns into a beginning
+    /// and its endings: `take` gets the number of each ending, and the codes of the beginning with that ending.
     pub(super) fn encode(
         &self,
         rows: Range<usize>,
@@ -91,31 +91,39 @@ impl<'a> RowEncoder<'a> {
                 first += 1;
                 continue;
             }
-            let mut ends = starts;
-            let ends = &mut ends[..count];
-            for (part, columns) in self.parts(stops).enumerate() {
+            let mut shared_ends = starts;
+            let mut append = |columns, buffer: &mut Buffer, ends: &mut [Position]| {
                 let mut slots = Slots::new(buffer, ends);
                 fill(columns, first, &mut slots, &mut scratch.items);
                 slots.settle();
+            };
+            append(&self.columns[..stops[0]], buffer, &mut shared_ends[..count]);
+            for (ending, columns) in self.endings(stops).enumerate() {
+                let mut ends = shared_ends;
+                let ends = &mut ends[..count];
+                append(columns, buffer, ends);
                 let slack = ends.iter().zip(&starts[1..]).map(|(end, next)| next.saturating_sub(*end));
                 assert!(usize::from(slack.fold(Position::MAX, Ord::min)) >= SLACK, "a row's code lies within its slot");
-                take(part, Codes::Slots { buffer, starts: &starts[..count], ends });
+                take(ending, Codes::Slots { buffer, starts: &starts[..count], ends });
             }
             first += count;
         }
     }
 
-    fn parts(&self, stops: &[usize]) -> impl Iterator<Item = &[ColumnEncoder<'a>]> {
-        [0].iter().chain(stops).zip(stops).map(|(from, to)| &self.columns[*from..*to])
+    fn endings(&self, stops: &[usize]) -> impl Iterator<Item = &[ColumnEncoder<'a>]> {
+        stops.windows(2).map(|ends| &self.columns[ends[0]..ends[1]])
     }
 
     fn encode_long_row(&self, row: usize, stops: &[usize], take: &mut dyn FnMut(usize, Codes<'_>)) {
         let length: usize = self.columns.iter().map(|column| column.values.bound(row, row + 1)).sum();
         let mut out = vec![0; length + SLACK];
-        let mut end = 0;
-        for (part, columns) in self.parts(stops).enumerate() {
-            end = columns.iter().fold(end, |at, column| column.values.encode(row, &mut out, at));
-            take(part, Codes::Long(&out[..end]));
+        let append = |columns: &[ColumnEncoder], out: &mut [u8], at| {
+            columns.iter().fold(at, |at, column| column.values.encode(row, out, at))
+        };
+        let shared_end = append(&self.columns[..stops[0]], &mut out, 0);
+        for (ending, columns) in self.endings(stops).enumerate() {
+            let end = append(columns, &mut out, shared_end);
+            take(ending, Codes::Long(&out[..end]));
         }
     }
 
@@ -130,7 +138,7 @@ impl<'a> RowEncoder<'a> {
         let packed = as_buffer(packed);
         offsets.clear();
         offsets.push(0);
-        self.encode(items, &[self.columns.len()], scratch, &mut |_, codes| {
+        self.encode(items, &[0, self.columns.len()], scratch, &mut |_, codes| {
             let mut at = offsets[offsets.len() - 1];
             let packed = &mut *packed;
             match codes {

@@ -92,25 +92,29 @@ impl Expecting {
             expected.rows.rows += rows as u64;
             return Ok(());
         }
-        let before = expected.lossless.sum.0;
-        let rows_before = expected.rows;
+        let mut lossless = RowSum::default();
+        let mut target = RowSum::default();
         if self.all_source_is_lossless {
             // The pass has hashed these rows already, over the same columns.
-            add(&mut expected.lossless, kept.hashes, rows);
-        } else {
-            self.lossless.add(kept.source, &mut expected.lossless).or_refused(work)?;
+            add(&mut lossless, kept.hashes, rows);
+        } else if self.all_target_is_lossless {
+            self.lossless.add(kept.source, &mut lossless).or_refused(work)?;
         }
         if self.all_target_is_lossless {
             // Conversions that lose nothing keep a row's hash: what must be found is known before them.
-            expected.rows.rows += rows as u64;
-            expected.rows.sum.0 = expected.rows.sum.0.wrapping_add(expected.lossless.sum.0.wrapping_sub(before));
+            target = lossless;
+        } else if self.all_source_is_lossless {
+            self.target.add(kept.target, &mut target).or_refused(work)?;
         } else {
-            self.target.add(kept.target, &mut expected.rows).or_refused(work)?;
+            let both = self.target.add_beside(kept.target, &mut target, &mut self.lossless, kept.source);
+            lossless = both.or_refused(work)?;
         }
+        expected.lossless.merge(&lossless);
+        expected.rows.merge(&target);
         let of_file = expected.by_file.entry(kept.file).or_default();
         match &mut self.without_origin {
             Some(hasher) => hasher.add(kept.target, of_file).or_refused(work)?,
-            None => of_file.merge(&expected.rows.without(rows_before)),
+            None => of_file.merge(&target),
         }
         Ok(())
     }

@@ -50,11 +50,6 @@ impl Layout {
         self.lossless_target == self.target
     }
 
-    /// Whether the lossless columns are the target's first ones, so that one encoding of a row serves both sums.
-    pub(crate) fn target_begins_with_lossless(&self) -> bool {
-        self.target.starts_with(&self.lossless_target)
-    }
-
     /// Whether equal target rows come from equal source rows: every column of the source is a lossless one of the target.
     pub(crate) fn target_tells_source_apart(&self) -> bool {
         let lossless: BTreeSet<&usize> = self.lossless_source.iter().collect();

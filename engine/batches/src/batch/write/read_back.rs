@@ -26,7 +26,7 @@ use super::expected::Expected;
 use super::known::{self, KnownFiles};
 use super::layout::Layout;
 use super::proof::is_summed;
-use super::rows::{RowPass, add};
+use super::rows::RowPass;
 use super::witness::WitnessRows;
 use crate::batch::failures::{OrRefused, changed, open_staged, undecodable};
 use crate::batch::runs::run_file::RunFile;
@@ -108,28 +108,23 @@ fn rows_of<'a>(work: &'a Work<'a>, file: &'a StagedFile) -> Result<Batches<'a>, 
 }
 
 /// Adds rows of one data file to what was found.
-struct FileSummer<'a> {
-    layout: &'a Layout,
+struct FileSummer {
     summed: bool,
     lossless: RowHasher,
     target: RowHasher,
     own: OwnHasher,
-    /// Those of the lossless columns, for the rows that were added last.
-    hashes: Vec<u128>,
 }
 
-impl<'a> FileSummer<'a> {
-    fn new(work: &Work<'_>, layout: &'a Layout) -> Result<Self, Failure> {
+impl FileSummer {
+    fn new(work: &Work<'_>, layout: &Layout) -> Result<Self, Failure> {
         let target = &work.plan().target;
         let schema = writer_schema(target);
         let hasher = |columns: &[usize]| RowHasher::new(&schema, columns).or_refused(work);
         Ok(Self {
-            layout,
             summed: is_summed(work),
             lossless: hasher(&layout.lossless_target)?,
             target: hasher(&layout.target)?,
             own: OwnHasher::new(work)?,
-            hashes: Vec::new(),
         })
     }
 
@@ -143,13 +138,8 @@ impl<'a> FileSummer<'a> {
             return Ok(0);
         }
         let mut sum = RowSum::default();
-        let hashed = if self.layout.target_begins_with_lossless() {
-            self.target.add_and_hash_first(batch, &mut sum, self.layout.lossless_target.len(), &mut self.hashes)
-        } else {
-            self.lossless.hash(batch, &mut self.hashes).and_then(|()| self.target.add(batch, &mut sum))
-        };
-        hashed.or_refused(work)?;
-        add(&mut found.lossless, &self.hashes, rows);
+        let lossless = self.target.add_beside(batch, &mut sum, &mut self.lossless, batch).or_refused(work)?;
+        found.lossless.merge(&lossless);
         found.rows.merge(&sum);
         self.own.sum(work, batch, sum)
     }

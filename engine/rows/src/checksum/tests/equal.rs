@@ -207,10 +207,11 @@ fn rows_of_any_length_have_the_hash_of_their_codes_one_after_the_other() {
     assert_eq!(row128(&rows), expected(3));
     assert_eq!(spark64(&rows), spark64(&crate::dictionaries::unpack_batch(&rows).unwrap()));
     for first in 0..=3 {
-        let (mut sum, mut hashes) = (RowSum::default(), Vec::new());
+        let mut sum = RowSum::default();
         let mut hasher = RowHasher::new(rows.schema_ref(), &all(&rows)).unwrap();
-        hasher.add_and_hash_first(&rows, &mut sum, first, &mut hashes).unwrap();
-        assert_eq!(hashes, expected(first), "{first} columns");
+        let mut other = RowHasher::new(rows.schema_ref(), &all(&rows)[..first]).unwrap();
+        let of_first = hasher.add_beside(&rows, &mut sum, &mut other, &rows).unwrap();
+        assert_eq!(of_first.sum.0, expected(first).into_iter().fold(0, u128::wrapping_add), "{first} columns");
         assert_eq!(sum.sum.0, expected(3).into_iter().fold(0, u128::wrapping_add));
     }
 }

@@ -138,16 +138,20 @@ fn portable_row128(columns: &[Values], row: usize) -> u128 {
 
 fn assert_portable_hashes(table: &RecordBatch, seed: u64) {
     let columns = Vec::from_iter(table.columns().iter().map(|column| Values::new("c", column).unwrap()));
-    let first = columns.len() / 2;
+    // The second sum begins like the first, and ends in other columns.
+    let mut others = all(table);
+    others.remove(columns.len() * 2 / 3);
+    others.push(0);
     let mut sum = RowSum::default();
-    let mut of_first = Vec::new();
     let mut hasher = RowHasher::new(table.schema_ref(), &all(table)).unwrap();
-    hasher.add_and_hash_first(table, &mut sum, first, &mut of_first).unwrap();
+    let mut other = RowHasher::new(table.schema_ref(), &others).unwrap();
+    let of_others = hasher.add_beside(table, &mut sum, &mut other, table).unwrap();
+    let others = row128(&table.project(&others).unwrap());
+    assert_eq!(of_others.sum.0, others.into_iter().fold(0, u128::wrapping_add), "seed {seed}");
     let of_all = row128(table);
     let spark = spark64(table);
     for row in 0..table.num_rows() {
         assert_eq!(of_all[row], portable_row128(&columns, row), "seed {seed}, row {row}");
-        assert_eq!(of_first[row], portable_row128(&columns[..first], row), "seed {seed}, row {row}");
         let expected = columns.iter().fold(SEED, |hash, column| column.chain_one(row, hash));
         assert_eq!(spark[row], expected.cast_signed(), "seed {seed}, row {row}");
     }
@@ -179,7 +183,9 @@ fn rows_of_every_length_around_the_size_of_the_buffer_have_the_portable_hashes()
     let strings: ArrayRef = Arc::new(strings);
     let field = Arc::new(Field::new("item", DataType::Utf8, true));
     let lists = ListArray::new(field, OffsetBuffer::from_repeated_length(1, strings.len()), strings.clone(), None);
-    assert_portable_hashes(&batch(vec![strings]), 0);
+    assert_portable_hashes(&batch(vec![strings.clone()]), 0);
+    let numbers = || Arc::new(Int32Array::from_iter_values(0..70));
+    assert_portable_hashes(&batch(vec![numbers(), strings, numbers()]), 0);
     assert_portable_hashes(&batch(vec![Arc::new(lists)]), 0);
 }
 

@@ -1,9 +1,12 @@
 //! `row128` of a whole file equals what the independent implementation computed from the same file.
 
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, Int32Array};
 use serde_json::Value;
 use skein_model::sums::RowSum;
 
-use super::{all, json, parquet};
+use super::{all, batch, json, parquet, row128};
 use crate::checksum::RowHasher;
 
 fn assert_sum(found: RowSum, expected: &Value, of: &str) {
@@ -51,11 +54,27 @@ fn a_wide_row_has_the_hash_of_its_values_codes_one_after_the_other() {
         let end = values[..count].iter().fold(0, |at, column| column.encode(row, &mut code, at));
         xxhash_rust::xxh3::xxh3_128(&code[..end])
     };
-    let (mut sum, mut firsts) = (RowSum::default(), Vec::new());
-    RowHasher::new(sample.schema_ref(), &columns)
-        .unwrap()
-        .add_and_hash_first(&sample, &mut sum, 70, &mut firsts)
-        .unwrap();
-    assert_eq!(firsts, Vec::from_iter((0..sample.num_rows()).map(|row| hash(row, 70))));
+    let hasher = |count: usize| RowHasher::new(sample.schema_ref(), &columns[..count]).unwrap();
+    let mut sum = RowSum::default();
+    let of_first = hasher(300).add_beside(&sample, &mut sum, &mut hasher(70), &sample).unwrap();
+    assert_eq!(of_first.sum.0, (0..sample.num_rows()).map(|row| hash(row, 70)).fold(0, u128::wrapping_add));
     assert_eq!(sum.sum.0, (0..sample.num_rows()).map(|row| hash(row, 300)).fold(0, u128::wrapping_add));
+}
+
+#[test]
+fn two_sums_share_only_the_arrays_that_are_the_same() {
+    let numbers = |last: i32| -> ArrayRef { Arc::new(Int32Array::from(vec![1, last])) };
+    let one = batch(vec![numbers(2), numbers(3), numbers(4)]);
+    for changed in 0..3 {
+        let mut columns = one.columns().to_vec();
+        columns[changed] = numbers(5);
+        let other = batch(columns);
+        let hasher = || RowHasher::new(one.schema_ref(), &all(&one)).unwrap();
+        let mut sum = RowSum::default();
+        let other_sum = hasher().add_beside(&one, &mut sum, &mut hasher(), &other).unwrap();
+        for (sum, rows) in [(sum, &one), (other_sum, &other)] {
+            assert_eq!(sum.rows, 2);
+            assert_eq!(sum.sum.0, row128(rows).into_iter().fold(0, u128::wrapping_add), "column {changed}");
+        }
+    }
 }
