@@ -143,6 +143,9 @@ def literal(value: object, reader: str) -> str:
             return f"TIMESTAMP '{value}'"
         case date(), _:
             return f"DATE '{value}'"
+        case float(), "trino":
+            # Trino rounds twice when it converts a decimal literal to `real`.
+            return f"{value}e0"
         case str(), _:
             return f"'{value}'"
     return str(value)
