@@ -16,11 +16,11 @@ use super::yaml::values::choice;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum CleanRule {
-    /// Keeps one row of each set of equal rows. A partition with more than 900,000 rows, or more than one row for each
-    /// 128 bytes of `run.memory`, is read twice and needs up to 20 bytes for each row in the node's `TMPDIR`. Above
+    /// Keeps one row of each set of equal rows. A partition whose hashes do not fit in memory, by default above 3.5 million
+    /// rows or 900,000 rows of text, is read twice and needs up to 20 bytes for each row in the node's `TMPDIR`. Above
     /// eight million rows, it needs the same scratch space as `keepOne`.
     DropDuplicates(Duplicates),
-    /// Keeps one row of each key. Only one such rule may apply to a table. It reads the source twice, and needs about
+    /// Keeps one row of each key. Only one such rule may apply to a table. It reads the key and order columns twice, and needs about
     /// 60 bytes of scratch space for each row beside the target's files, or twice that above 512 batches.
     KeepOne(KeepOne),
 }

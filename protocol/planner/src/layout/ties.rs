@@ -19,8 +19,12 @@ pub(super) fn add_stages(plan: &mut Plan, sizes: &Granularity) {
     if rows < sizes.least_range_rows || is_shuffled(plan) || !has_rare_ties(plan) || !reads_columns_apart(plan) {
         return;
     }
-    // They usually have nothing to read, so they are few, and add no bytes to the estimate of the plan's time.
-    let batches = up_to(identifying.batches.clone(), stages::batch_bytes(&plan.source.files));
+    let mut batches = identifying.batches.clone();
+    // A batch holds the positions of all of its tied rows, so only those of a small table are joined.
+    if rows <= sizes.range_rows / 2 {
+        batches = up_to(batches, stages::batch_bytes(&plan.source.files));
+    }
+    // They usually have nothing to read, so they add no bytes to the estimate of the plan's time.
     let batches = batches.into_iter().map(|batch| Batch { bytes: 0, ..batch }).collect();
     let ranges = stages::ranges_for(rows);
     plan.stages.insert(2, Stage { kind: StageKind::Identify { ranges }, batches });
