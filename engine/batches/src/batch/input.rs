@@ -166,8 +166,7 @@ impl<'a> Sources<'a> {
         if let Some(downloads) = memory.downloads {
             self.files = self.files.with_budgets(downloads, 0);
         }
-        // The limits admit half of the memory that they are given.
-        let limits = CarryLimits::new(&plan.target, 2 * memory.group);
+        let limits = CarryLimits::new(&plan.target, memory.group);
         let batch_rows = self.work.batch()?.rows.unwrap_or(u64::MAX);
         let keys = plan.source.columns.iter().filter(|column| column.partition).count();
         // With fewer partition fields than the source has, several of its partitions share a data file.

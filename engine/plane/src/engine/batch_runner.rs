@@ -16,9 +16,9 @@ use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckResult, CheckTask, Failure, Service, SparkRequest, StagingScope,
 };
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, StageNo};
-use skein_model::plan::Plan;
 use skein_model::plan::change::is_placed;
 use skein_model::plan::trial::{Trial, TrialResult};
+use skein_model::plan::{Plan, Rule};
 use skein_model::problem::Code;
 
 use super::{Engine, in_catalog};
@@ -30,7 +30,8 @@ impl Engine {
     /// The files of a batch. Its transfers get half of its memory and an eighth, unless it needs that memory for rows.
     fn files_of(&self, request: &BatchRequest) -> Files {
         let plan = &request.plan;
-        let only_streams = plan.stages.len() == 1 && plan.target.sort.is_empty();
+        let has_set = plan.rules.iter().any(|planned| planned.rule == Rule::DropExactDuplicates);
+        let only_streams = plan.stages.len() == 1 && plan.target.sort.is_empty() && !has_set;
         let downloads = request.memory_bytes / if only_streams { 2 } else { 4 };
         self.files.with_budgets(downloads, request.memory_bytes / 8)
     }

@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::PlanTarget;
 use super::write_properties::WriteProperties;
+use super::{Plan, PlanTarget, Rule};
 use crate::sums::{RowSum, Sum128};
 
 /// A row group with fewer rows is tiny, unless it has [`LEAST_GROUP_BYTES`].
@@ -18,12 +18,33 @@ pub struct CarryLimits {
     most_bytes: u64,
 }
 
+/// The largest row group that a batch with `memory_bytes` can hold beside the rest of its work.
+#[must_use]
+pub fn largest_held_group(plan: &Plan, memory_bytes: u64) -> u64 {
+    if plan.rules.iter().any(|planned| planned.rule == Rule::DropExactDuplicates) {
+        // The search for duplicates takes half of the memory.
+        memory_bytes / 8
+    } else if plan.rules.is_empty() && plan.rejects.is_none() {
+        memory_bytes / 2
+    } else {
+        // A group that loses a row is also encoded.
+        memory_bytes / 4
+    }
+}
+
+/// Whether the table's files can take whole row groups of a source. Those have neither its sort order, nor a stated size, nor
+/// the number of rows that a Bloom filter is made for.
+#[must_use]
+pub fn takes_source_groups(target: &PlanTarget) -> bool {
+    let stated = WriteProperties(&target.properties);
+    target.sort.is_empty() && stated.row_group_bytes().is_none() && stated.bloom_filters().next().is_none()
+}
+
 impl CarryLimits {
-    /// The limits for a batch that may take `memory_bytes`. A file ends between row groups, so a group must be well below its size.
+    /// The limits for a batch that can hold `held_bytes`. A file ends between row groups, so a group must be well below its size.
     #[must_use]
-    pub fn new(target: &PlanTarget, memory_bytes: u64) -> Self {
-        let stated = WriteProperties(&target.properties).row_group_bytes().map_or(u64::MAX, |bytes| bytes as u64);
-        Self { most_bytes: stated.min(memory_bytes / 2).min(target.file_bytes / 2) }
+    pub fn new(target: &PlanTarget, held_bytes: u64) -> Self {
+        Self { most_bytes: held_bytes.min(target.file_bytes / 2) }
     }
 
     /// Whether a row group of so many rows and compressed bytes is carried into a file of about `file_rows` rows. A tiny group is

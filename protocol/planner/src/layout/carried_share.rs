@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 
 use skein_model::inspection::CarriableChunks;
 use skein_model::note::WorkNote;
-use skein_model::plan::carried::CarryLimits;
-use skein_model::plan::write_properties::WriteProperties;
+use skein_model::plan::carried::{CarryLimits, largest_held_group, takes_source_groups};
 use skein_model::plan::{Origin, Plan, SparkRole};
 use skein_model::round::Partition;
 use skein_model::types::DataType;
@@ -23,20 +22,20 @@ pub(crate) fn note(plan: &Plan, policy: &Policy, chunks: &CarriableChunks) -> Op
     if chunks.columns.is_empty() || policy.spec.target.zstd_level.is_some() || !writes_rows_in_order(plan) {
         return None;
     }
-    let in_groups = bytes_in_admitted_groups(plan, CarryLimits::new(&plan.target, USUAL_BATCH_MEMORY_BYTES));
+    let limits = CarryLimits::new(&plan.target, largest_held_group(plan, USUAL_BATCH_MEMORY_BYTES));
+    let in_groups = bytes_in_admitted_groups(plan, limits);
     let carried = scaled(in_groups, bytes_in_unchanged_columns(plan, chunks), chunks.all_bytes);
     let percent = scaled(200, carried, plan.source_bytes()).div_ceil(2);
     let rules_remove_rows = !plan.rules.is_empty() || plan.rejects.is_some();
     (percent > 0).then_some(WorkNote::CarriedShare { percent, rules_remove_rows })
 }
 
-/// Whether Skein's batches write the rows straight into data files. Bloom filters make them regroup the rows of a large partition.
+/// Whether Skein's batches write the rows straight into data files.
 fn writes_rows_in_order(plan: &Plan) -> bool {
     plan.strategy.adopting_batches == 0
         && plan.strategy.spark_role() != Some(SparkRole::Writes)
-        && plan.target.sort.is_empty()
+        && takes_source_groups(&plan.target)
         && (shared_keys(plan).is_some() || is_partitioned_by_keys(plan))
-        && WriteProperties(&plan.target.properties).bloom_filters().next().is_none()
 }
 
 fn bytes_in_unchanged_columns(plan: &Plan, chunks: &CarriableChunks) -> u64 {
@@ -116,7 +115,7 @@ mod tests {
 
     #[test]
     fn only_columns_that_stay_as_they_are_count() {
-        let table = table(&[1_000_000]);
+        let table = table(&[250_000; 4]);
         for (spec, expected) in [
             ("", "about 90"),
             ("  schema: { drop: [i] }\n", "about 30"),
@@ -133,6 +132,8 @@ mod tests {
         let half_in_tiny_groups = [vec![500_000], vec![1_000; 500]].concat();
         assert_eq!(sentence("", &table(&half_in_tiny_groups)), share("about 45"));
         assert_eq!(sentence("", &table(&[1_000; 1_000])), None);
+        assert_eq!(sentence("", &table(&[1_000_000])), share("about 90"));
+        assert_eq!(sentence("  clean: [{ dropDuplicates: exact }]\n", &table(&[1_000_000])), None);
         assert_eq!(sentence("  target: { connection: lake, fileSize: 128MiB }\n", &table(&[1_000_000])), None);
     }
 

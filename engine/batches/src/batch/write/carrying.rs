@@ -13,8 +13,8 @@ use skein_engine_rows::encode::{CarriedGroup, FileFormat};
 use skein_engine_rows::held::HeldRows;
 use skein_engine_storage::failure::OrInternal;
 use skein_model::data_plane::Failure;
-use skein_model::plan::carried::ProvenRows;
-use skein_model::plan::{Batch, Origin, Plan, Rule};
+use skein_model::plan::carried::{ProvenRows, largest_held_group};
+use skein_model::plan::{Batch, Origin, Plan};
 use skein_model::sums::RowSum;
 
 use super::expected::Expected;
@@ -31,20 +31,17 @@ const GROUPS_BETWEEN_TRIES: u32 = 4;
 /// Divides a batch's `memory`. Uploads and encoded columns take a quarter, so a held group and the downloads share the rest.
 pub(crate) fn held_memory(plan: &Plan, batch: &Batch, memory: u64) -> HeldMemory {
     let quarter = memory / 4;
-    // The search for duplicates leaves only a quarter for all of writing.
-    if plan.rules.iter().any(|rule| rule.rule == Rule::DropExactDuplicates) {
-        return HeldMemory { group: memory / 8, downloads: None };
-    }
+    let largest = largest_held_group(plan, memory);
     // A plan knows only the rows of each group. A wrong estimate of their bytes costs time, and no memory.
     let has_large_groups = batch.inputs.iter().any(|input| {
         let file = plan.source.files.at(input.file as usize);
         let rows = file.row_groups.iter().copied().max().unwrap_or(0);
         file.bytes.saturating_mul(rows) / file.rows.unwrap_or(0).max(1) > quarter
     });
-    if has_large_groups && plan.rules.is_empty() && plan.rejects.is_none() {
-        HeldMemory { group: memory / 2, downloads: Some(quarter) }
+    if has_large_groups && largest > quarter {
+        HeldMemory { group: largest, downloads: Some(quarter) }
     } else {
-        HeldMemory { group: quarter, downloads: None }
+        HeldMemory { group: largest.min(quarter), downloads: None }
     }
 }
 

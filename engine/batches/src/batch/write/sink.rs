@@ -24,7 +24,7 @@ use skein_engine_storage::failure::{OrFailure, OrInternal, internal, of_error};
 use skein_engine_storage::files::{StagedWriter, Unsynced};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::plan::PlanTarget;
-use skein_model::plan::write_properties::WriteProperties;
+use skein_model::plan::carried::takes_source_groups;
 use skein_model::problem::Code;
 
 use super::carrying::CarriedRows;
@@ -161,13 +161,9 @@ impl<'a> Sink<'a> {
         })
     }
 
-    /// The format of its files, if they can take whole row groups of the source. Those have neither a stated size, nor the number
-    /// of rows that a Bloom filter is made for.
+    /// The format of its files, if they can take whole row groups of the source.
     pub(super) fn format_for_carrying(&self) -> Option<FileFormat> {
-        let stated = WriteProperties(&self.target.properties);
-        let is_layout_free = stated.row_group_bytes().is_none() && stated.bloom_filters().next().is_none();
-        (self.uniform && self.sorter.is_none() && self.codec.is_level_free() && is_layout_free)
-            .then(|| self.format.clone())
+        (self.uniform && self.codec.is_level_free() && takes_source_groups(self.target)).then(|| self.format.clone())
     }
 
     /// Releases a held row group whose last rows were removed.
