@@ -449,7 +449,10 @@ fn change_byte(path: &str, leaf: usize) {
     fs::write(path, bytes).unwrap();
 }
 
-const FAULTS: [(&str, fn(&str)); 8] = [
+/// Damages the file at a path.
+type Damage = fn(&str);
+
+const FAULTS: [(&str, Damage); 8] = [
     ("a changed byte", |path| change_byte(path, 0)),
     ("a changed byte of an encoded chunk", |path| change_byte(path, 2)),
     ("a wrong offset of the data", |path| edit_footer(path, |footer| entry(footer, 0).data_page_offset += 1)),

@@ -103,7 +103,7 @@ enum Passing<'a> {
     Rows {
         source: &'a Partition,
         rows: RecordBatch,
-        carried: Option<CarriedRows>,
+        carried: Option<Box<CarriedRows>>,
     },
     /// The sender is dropped once the held row group is released.
     GroupEnd(Sender<()>),
@@ -196,13 +196,13 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
                 Some(carrier) => carrier.add(kept, &expecting.expected)?,
                 None => None,
             };
-            send(Passing::Rows { source: partition, rows: kept.target.clone(), carried })
+            send(Passing::Rows { source: partition, rows: kept.target.clone(), carried: carried.map(Box::new) })
         };
         pass.run_with_rejects(take, |rows| rejects.iter_mut().try_for_each(|writer| writer.write(rows)))
     };
     let write = |passing: Passing<'a>| {
         let (partition, rows, carried) = match (passing, &mut sink) {
-            (Passing::Rows { source, rows, carried }, _) => (source, rows, carried),
+            (Passing::Rows { source, rows, carried }, _) => (source, rows, carried.map(|carried| *carried)),
             (Passing::GroupEnd(_released), Destination::Files(sink)) => {
                 return Counters::time(&work.counters.write_micros, || sink.stop_carrying());
             }
