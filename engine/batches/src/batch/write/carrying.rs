@@ -36,9 +36,11 @@ pub(crate) fn held_memory(plan: &Plan, batch: &Batch, memory: u64) -> HeldMemory
     let has_large_groups = batch.inputs.iter().any(|input| {
         let file = plan.source.files.at(input.file as usize);
         let rows = file.row_groups.iter().copied().max().unwrap_or(0);
-        file.bytes.saturating_mul(rows) / file.rows.unwrap_or(0).max(1) > quarter
+        let bytes = file.bytes.saturating_mul(rows) / file.rows.unwrap_or(0).max(1);
+        // A still larger group is streamed, and needs the whole budget for downloads.
+        quarter < bytes && bytes <= largest
     });
-    if has_large_groups && largest > quarter {
+    if has_large_groups {
         HeldMemory { group: largest, downloads: Some(quarter) }
     } else {
         HeldMemory { group: largest.min(quarter), downloads: None }
