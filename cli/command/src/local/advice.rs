@@ -2,7 +2,7 @@
 
 use skein_model::problem::{Code, Problem, ProblemKind};
 
-/// How to copy published tables from the beginning. With `--anew` given, a table is still published only if its new plan or its rollback was refused.
+/// How to copy published tables from the beginning. With `--anew` given, a table is still published only if its trial or its rollback has failed.
 pub(super) fn anew(is_given: bool) -> &'static str {
     if is_given {
         "remove the cause that kept it from being rolled back, and run the same command again"

@@ -108,14 +108,9 @@ pub(super) fn create_private(folder: &Path) -> Result<()> {
 }
 
 /// Plans for an empty target, so that tables that are published already are planned, too.
-pub(super) fn plan_afresh(
-    connections: &Value,
-    policy: &Policy,
-    query: &[(&str, &str)],
-    arguments: &[OsString],
-) -> Result<Vec<PlannedDataset>> {
+pub(super) fn plan_afresh(connections: &Value, policy: &Policy, query: &[(&str, &str)]) -> Result<Vec<PlannedDataset>> {
     let folder = scratch()?;
-    let node = OwnNode::with_empty_target(folder.path(), connections, arguments)?;
+    let node = OwnNode::with_empty_target(folder.path(), connections, &[])?;
     let (planned, ..) = crate::commands::plan::planned_with(&node.client, &serde_json::to_string(policy)?, query)?;
     node.stop().map(|()| planned)
 }

@@ -38,6 +38,29 @@ fn a_copy_anew_rolls_back_only_the_tables_whose_new_plan_would_run() {
 }
 
 #[test]
+fn a_copy_anew_keeps_the_tables_whose_fault_only_their_rows_reveal() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let files = "for t in cut good twice; do mkdir -p wh/a.db/$t; (echo id; seq 3) >wh/a.db/$t/a.csv; done";
+    run(folder, &format!("{files}; skein copy wh lake"), 0);
+    let published = "find lake/a/cut lake/a/twice -type f | sort";
+    let before = run(folder, published, 0);
+    // The footer of the damaged file is intact, so its table can be planned.
+    let changes = "cd wh/a.db; echo 4 >>good/a.csv; echo 3 >>twice/a.csv; rm cut/a.csv
+        cp $(find ../../lake/a/cut -name '*.parquet') cut/a.parquet
+        head -c 16 /dev/zero | dd of=cut/a.parquet bs=1 seek=4 conv=notrunc";
+    run(folder, changes, 0);
+
+    let rules = "validate: { checks: [{ name: unique, sql: count(distinct id) = count(*) }] }";
+    let said = run(folder, &format!("skein copy wh lake --anew --policy - <<<'{rules}'"), 3);
+    assert_eq!(run(folder, published, 0), before, "{said}");
+    assert!(said.contains("still published: a.cut, a.twice"), "{said}");
+    assert!(said.contains("FILE_DAMAGED: a.cut"), "{said}");
+    assert!(said.contains("a.good is published and equals its source: 4 rows"), "{said}");
+    assert_eq!(run(folder, "find lake/.skein -name '*.parquet'", 0), "", "the trial is removed");
+}
+
+#[test]
 fn a_short_result_counts_the_rows_that_rules_removed_and_lists_their_table_first() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();

@@ -1,26 +1,26 @@
-//! Rolls back tables that an earlier `copy` published, so that this one copies them from the beginning.
+//! Rolls back tables that an earlier `copy` published, so that this one copies them from the beginning. A published table may be
+//! the only copy that is left, so `--anew` first proves the new copy in a trial.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
+use std::path::PathBuf;
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use serde_json::Value;
-use skein_decisions::losses::{self, LossVerdict};
 use skein_ledger::Phase;
 use skein_ledger::migration::created_local_folder;
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
 use skein_model::ids::TableName;
-use skein_model::omission::OmissionKind;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_policy::Policy;
-use skein_protocol::api::{Action, DiffLine, MigrationRow, Report};
+use skein_protocol::api::{Action, MigrationRow, PlanDecision, Report};
 
 use crate::client::Client;
+use crate::commands::migrations::decide;
 use crate::commands::migrations::outcome::await_ends;
-use crate::commands::{plan, wait};
+use crate::commands::wait;
 use crate::local::advice::within_copy;
 use crate::local::merge::sources_of;
-use crate::local::node::{OwnNode, plan_afresh, scratch};
+use crate::local::node::OwnNode;
 use crate::local::rules::COPY_POLICY;
 use crate::local::state::{LedgerFolder, RecordedSettings, Settings};
 use crate::local::tables::{act, reason_of};
@@ -42,7 +42,7 @@ impl NeedsConsent {
     }
 }
 
-/// The published tables whose new copy would not run.
+/// The published tables whose new copy has failed its trial.
 #[derive(Default)]
 pub(super) struct KeptTables {
     pub(super) tables: Vec<(MigrationRow, Problem)>,
@@ -51,9 +51,9 @@ pub(super) struct KeptTables {
     pub(super) has_others: bool,
 }
 
-/// Finds the tables that must not be rolled back, because their plans are refused or show a loss that is not accepted: a published
-/// table may be the only copy that is left. Refuses if new rules lack a mask, or the table would be empty while a person decides.
-pub(super) fn check_plans(
+/// Copies the selected tables into a scratch target, and returns those of the published `rows` whose new copy is not proved there.
+/// Refuses if new rules lack a mask, because the table would be empty while a person decides.
+pub(super) fn try_copy(
     client: &Client,
     ledger: &LedgerFolder,
     rows: &[MigrationRow],
@@ -61,26 +61,7 @@ pub(super) fn check_plans(
     policy: &Policy,
     settings: &Settings,
 ) -> Result<KeptTables> {
-    let arguments = ledger.trial_arguments(connections)?;
-    let planned = plan_afresh(connections, policy, &[], &arguments)?;
-    let mut problems: BTreeMap<TableName, Problem> =
-        plan::refusals(&planned).map(|(name, problem)| (name.clone(), problem.clone())).collect();
-    let mut found: BTreeSet<TableName> = problems.keys().cloned().collect();
-    let mut has_staging = false;
-    for plan in planned.iter().filter_map(plan::ready) {
-        let sources = plan.sources().iter().map(|source| source.dataset.clone());
-        found.extend(sources.clone());
-        if let LossVerdict::Ask(problem) | LossVerdict::Refuse(problem) =
-            losses::before_first_copy(plan, &policy.spec.accept)
-        {
-            problems.extend(sources.map(|source| (source, problem.clone())));
-        }
-        has_staging |= plan.omissions.entries().iter().any(|one| one.kind == OmissionKind::UncommittedFiles);
-    }
-    if has_staging {
-        problems.extend(being_written(connections, policy, &arguments)?);
-    }
-    let mut kept = KeptTables::default();
+    let mut published = Vec::new();
     for row in rows {
         let (sources, others): (Vec<_>, Vec<_>) =
             sources_of(client, row)?.into_iter().partition(|source| policy.spec.source.selects(source));
@@ -92,9 +73,32 @@ pub(super) fn check_plans(
                 output::some_of(others)
             );
         }
-        let problem = if let Some(problem) = sources.iter().find_map(|source| problems.get(source)) {
-            problem.clone()
-        } else if let Some(missing) = sources.iter().find(|source| !found.contains(*source)) {
+        published.push((row, sources));
+    }
+
+    let folder = trial_folder(ledger);
+    note!("trial copy before the rollback, in {}", folder.display());
+    let node = OwnNode::with_empty_target(&folder, connections, &ledger.trial_arguments(connections)?)?;
+    let trial = &node.client;
+    trial.apply(&serde_json::to_string(policy)?, "skein copy")?;
+    wait::until(trial, COPY_POLICY, wait::at_rest)?;
+    repeat_approvals(trial, ledger, rows, &RecordedSettings::read(client, ledger)?, settings)?;
+    wait::until(trial, COPY_POLICY, wait::at_rest)?;
+
+    let copies = trial.all_migrations(&[])?;
+    let mut copy_of = BTreeMap::new();
+    for copy in &copies {
+        copy_of.extend(sources_of(trial, copy)?.into_iter().map(|source| (source, copy)));
+    }
+    let mut kept = KeptTables::default();
+    for (row, sources) in published {
+        let stopped =
+            sources.iter().filter_map(|source| copy_of.get(source)).find(|copy| copy.phase != Phase::Committed);
+        let problem = if let Some(copy) = stopped {
+            trial.migration(copy.id)?.problem.with_context(|| {
+                format!("nothing was rolled back, because the trial of {} ended in phase {}", copy.dataset, copy.phase)
+            })?
+        } else if let Some(missing) = sources.iter().find(|source| !copy_of.contains_key(*source)) {
             let next = "restore it, or select the other tables with --include. To publish a merge without that source, \
                         give it another name and a new --state folder";
             Problem::new(Code::NotFound, "the new copy", format!("the source of {missing} is gone or refused"), next)
@@ -104,45 +108,47 @@ pub(super) fn check_plans(
         kept.tables.push((row.clone(), problem));
         kept.sources.extend(sources);
     }
-    kept.has_others = !found.is_subset(&kept.sources);
-    // The rules that a table has already were approved, if they had to be.
-    let recorded = RecordedSettings::read(client, ledger)?;
-    for one in &planned {
-        let mut lines = one.diff.iter().flat_map(|diff| &diff.lines);
-        if let Some(question) = lines.find(|line| line.name == DiffLine::PROTECTED)
-            && let Some(plan) = plan::ready(one)
-            && let Some(row) = rows.iter().find(|row| plan.sources().iter().any(|table| table.dataset == row.dataset))
-            && !kept.sources.contains(&row.dataset)
-            && recorded.has_other_rules(row, settings)
-        {
+    kept.has_others = copy_of.keys().any(|source| !kept.sources.contains(source));
+    node.stop().map(|()| kept)
+}
+
+/// Approves the `trial` of each protected table that is published with the same rules: a person has approved those before.
+fn repeat_approvals(
+    trial: &Client,
+    ledger: &LedgerFolder,
+    published: &[MigrationRow],
+    recorded: &RecordedSettings,
+    settings: &Settings,
+) -> Result<()> {
+    let mut approvals = Vec::new();
+    for copy in trial.all_migrations(&[])?.iter().filter(|copy| !copy.awaited_teams.is_empty()) {
+        let (Some(question), Some(plan)) = (&copy.question, copy.plan) else { continue };
+        let sources = sources_of(trial, copy)?;
+        let Some(row) = published.iter().find(|row| sources.contains(&row.dataset)) else { continue };
+        if recorded.has_other_rules(row, settings) {
             let folder = ledger.path.display().to_string();
             bail!(NeedsConsent {
-                question: format!("{}: {}. Pass the --policy with its masks to keep them.", row.dataset, question.text),
+                question: format!("{}: {question}. Pass the --policy with its masks to keep them.", row.dataset),
                 rollback: ["rollback".to_owned(), row.id.to_string(), "--ledger".to_owned(), folder],
             });
         }
+        approvals.push(PlanDecision { migration: copy.id, plan });
     }
-    Ok(kept)
+    // A trial whose approval is refused stays unproved, so its table is kept.
+    decide::send(trial, true, &approvals, "skein copy").map(drop)
 }
 
-/// The sources that a job is writing. Only the plan of an applied policy tells a running job's staging folder from an abandoned
-/// one. The policy requires an approval here, so no row is copied.
-fn being_written(connections: &Value, policy: &Policy, arguments: &[OsString]) -> Result<BTreeMap<TableName, Problem>> {
-    let mut document = serde_json::to_value(policy)?;
-    document["spec"]["approval"]["required"] = Value::Bool(true);
-    let folder = scratch()?;
-    let node = OwnNode::with_empty_target(folder.path(), connections, arguments)?;
-    node.client.apply(&document.to_string(), "skein copy")?;
-    wait::until(&node.client, COPY_POLICY, wait::at_rest)?;
-    let mut problems = BTreeMap::new();
-    for row in node.client.all_migrations(&[])? {
-        if row.problem == Some(Code::SourceChanged)
-            && let Some(problem) = node.client.migration(row.id)?.problem
-        {
-            problems.extend(sources_of(&node.client, &row)?.into_iter().map(|source| (source, problem.clone())));
-        }
+/// The ledger's folder is private and locked. Unlike a temporary folder, it is usually on the target's disk.
+fn trial_folder(ledger: &LedgerFolder) -> PathBuf {
+    ledger.path.join("trial")
+}
+
+pub(super) fn remove_trial(ledger: &LedgerFolder) -> Result<()> {
+    let folder = trial_folder(ledger);
+    if folder.exists() {
+        std::fs::remove_dir_all(&folder).with_context(|| format!("{} cannot be removed", folder.display()))?;
     }
-    node.stop().map(|()| problems)
+    Ok(())
 }
 
 /// The tables whose local folder was removed, with metadata and data.

@@ -15,7 +15,7 @@ use crate::local::node::plan_afresh;
 use crate::output::{self, note};
 
 pub(super) fn save(file: &Path, connections: &Value, policy: &Policy) -> Result<()> {
-    let planned = plan_afresh(connections, policy, &[], &[])?;
+    let planned = plan_afresh(connections, policy, &[])?;
     let mut tables = Map::new();
     for source in planned.iter().filter_map(ready).flat_map(Plan::sources) {
         tables.extend(description_entry(source).map(|table| (source.dataset.to_string(), table)));

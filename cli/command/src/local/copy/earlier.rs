@@ -160,7 +160,7 @@ pub(in crate::local) fn read_otherwise(
     if before.is_empty() {
         return Ok(changed);
     }
-    for now in plan_afresh(connections, policy, &[("pages", "true")], &[])?.iter().flat_map(planned_sources) {
+    for now in plan_afresh(connections, policy, &[("pages", "true")])?.iter().flat_map(planned_sources) {
         if before.get(&now.dataset).is_some_and(|before| is_read_otherwise(before, &now)) {
             changed.push(now.dataset.to_string());
         }

@@ -175,7 +175,8 @@ impl CopyJob<'_> {
         let (mut sharing, mut connections) = self.shared_in(ledger)?;
         let mut node = ledger.start(CONFIG, &connections)?;
         on_interrupt(if self.arguments.anew {
-            "interrupted: the same command without --anew goes on, and repeats no finished batch"
+            "interrupted: if this was the trial copy, repeat the command. After the rollback, the same command without --anew \
+             goes on, and repeats no finished batch"
         } else {
             "interrupted: the same command goes on, and repeats no finished batch"
         })?;
@@ -242,6 +243,8 @@ impl CopyJob<'_> {
         unchanged: &Unchanged,
     ) -> Result<(Vec<CopiedTable>, Vec<UnusedMask>)> {
         let Self { arguments, connections, policy, .. } = self;
+        // An interrupted command may have left one.
+        anew::remove_trial(ledger)?;
         published.retain(|row| !unchanged.contains_key(&row.id));
         if arguments.anew && !published.is_empty() {
             return self.update_anew(client, ledger, published);
@@ -270,14 +273,16 @@ impl CopyJob<'_> {
         Ok((result::gather(client, &ledger.path, &rows, rechecks, &finished.copied)?, unused_masks))
     }
 
-    /// Rolls back those of the `published` tables whose new copy would run, and copies all but the others.
+    /// Rolls back those of the `published` tables whose new copy passes a trial, and copies all but the others.
     fn update_anew(
         self,
         client: &Client,
         ledger: &LedgerFolder,
         mut published: Vec<MigrationRow>,
     ) -> Result<(Vec<CopiedTable>, Vec<UnusedMask>)> {
-        let kept = anew::check_plans(client, ledger, &published, self.connections, self.policy, self.settings)?;
+        let trial = anew::try_copy(client, ledger, &published, self.connections, self.policy, self.settings);
+        anew::remove_trial(ledger)?;
+        let kept = trial?;
         let stopped = result::gather_kept(client, &ledger.path, &kept.tables)?;
         if !stopped.is_empty() {
             note!("still published: {}", output::some_of(stopped.iter().map(|table| &table.row().target)));

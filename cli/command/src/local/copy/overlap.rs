@@ -38,7 +38,7 @@ impl Ledgers {
             return Ok(Vec::new());
         }
         // An equal name is not enough: a sync from another folder would replace the table's rows.
-        let locations = locations_of_whole_sources(&plan_afresh(connections, policy, &[], &[])?);
+        let locations = locations_of_whole_sources(&plan_afresh(connections, policy, &[])?);
         let mut overlaps = Vec::new();
         for (other, ledger) in others {
             let summary = ledger.summary()?;

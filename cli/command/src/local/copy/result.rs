@@ -177,7 +177,7 @@ pub(super) fn gather(
     Ok(tables)
 }
 
-/// The tables that `--anew` has not rolled back, each with the problem of its new plan. The ledger does not have that problem.
+/// The tables that `--anew` has not rolled back, each with the problem of its trial copy. The ledger does not have that problem.
 pub(super) fn gather_kept(
     client: &Client,
     ledger: &Path,

@@ -116,7 +116,7 @@ fn a_killed_copy_anew_goes_on_with_its_new_rules() {
     let world = World::with(&files.iter().map(|file| (file.as_str(), rows)).collect::<Vec<_>>());
     run(&world, "echo 'filter: id > 0' > rules.yaml; skein copy legacy/warehouse new", 0);
     // The first new data file shows that the tables are rolled back, and that the new copy has begun.
-    let killed = "data() { find new -name '*.parquet' | sort; }; data > before; set -m
+    let killed = "data() { find new/a -name '*.parquet' | sort; }; data > before; set -m
         skein copy legacy/warehouse new --policy rules.yaml --anew & copy=$!
         while kill -0 $copy && [ -z \"$(data | comm -13 before -)\" ]; do :; done
         kill -KILL -- -$copy; wait $copy";

@@ -570,7 +570,7 @@ fn one_more_copy_finishes_a_copy_anew_that_was_killed_while_it_rolled_back() {
     let world = World::with(&files.iter().map(|file| (file.as_str(), FEW)).collect::<Vec<_>>());
     without_node(&world, "skein copy legacy/warehouse new", 0);
     // A rollback begins by writing the metadata of an empty table.
-    let killed = "metadata() { find new -name '*.metadata.json' | sort; }; before=$(metadata); set -m
+    let killed = "metadata() { find new/a -name '*.metadata.json' | sort; }; before=$(metadata); set -m
         skein copy legacy/warehouse new --anew & copy=$!
         while kill -0 $copy && [ \"$(metadata)\" = \"$before\" ]; do :; done
         kill -KILL -- -$copy; wait $copy";
