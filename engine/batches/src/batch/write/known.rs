@@ -78,7 +78,7 @@ struct Group {
     known: Option<usize>,
 }
 
-/// What was found in a row group, or in several together.
+/// The result of reading one row group, or the sum of several.
 #[derive(Default, PartialEq)]
 struct Findings {
     rows: u64,

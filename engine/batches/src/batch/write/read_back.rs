@@ -32,17 +32,17 @@ use crate::batch::failures::{OrRefused, changed, open_staged, undecodable};
 use crate::batch::runs::run_file::RunFile;
 use crate::batch::work::{Counters, Work};
 
-/// What was found in the files.
+/// The sums and column statistics of the rows that were read back.
 pub(crate) struct Found<'a> {
     pub(crate) lossless: RowSum,
     pub(crate) rows: RowSum,
     pub(crate) columns: Columns,
-    /// What the legacy engine must come to, where it is asked about the new table.
+    /// The result that the legacy engine must return, if it is asked about the new table.
     pub(crate) witness: Option<WitnessRows<'a>>,
     pub(crate) files: FileSums,
 }
 
-/// What was found in each file, by its location.
+/// The sums of each file, by its location.
 #[derive(Debug, Default)]
 pub(crate) struct FileSums {
     /// The own sum of each file of a followed table.

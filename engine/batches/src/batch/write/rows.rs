@@ -50,7 +50,7 @@ pub(crate) struct Kept<'a> {
     pub(crate) file: u32,
 }
 
-/// What a pass hands to the writer of its rows.
+/// A message from a pass to the writer of its rows.
 pub(crate) enum Step<'a> {
     Kept(&'a Kept<'a>),
     /// A held row group of so many bytes has ended, whether its last rows were kept or not.
@@ -91,7 +91,7 @@ pub(crate) struct RowPass<'a> {
     hashes: Vec<u128>,
 }
 
-/// What a pass has seen, all rows gone by.
+/// The sums, counts and checks of a finished pass.
 pub(crate) struct RowPassTotals<'a> {
     pub(crate) footer_rows: Option<u64>,
     pub(crate) source: RowSum,
