@@ -17,6 +17,7 @@ use skein_engine_rows::encode::encode_file;
 use skein_engine_storage::failure::{OrFailure, OrInternal};
 use skein_engine_storage::files::Unsynced;
 use skein_model::data_plane::{Failure, StagedFile};
+use skein_model::ids::BatchNo;
 
 use crate::batch::work::Work;
 use block::{BlockDecoder, BlockEncoder};
@@ -37,6 +38,8 @@ const BLOCK_BYTES: usize = 128 << 10;
 const BLOCK_BYTES_PER_COLUMN: usize = 1 << 10;
 /// Blocks that are encoded to estimate the size of data files.
 const SAMPLE_BLOCKS: usize = 32;
+/// Of so many small batches, one takes a whole sample.
+const BATCHES_PER_SAMPLE: u32 = 8;
 
 /// Writes the scratch file of a batch.
 pub(in crate::batch) struct RunWriter<'a> {
@@ -56,12 +59,13 @@ impl<'a> RunWriter<'a> {
     pub(in crate::batch) fn write(&mut self, rows: &RecordBatch) -> Result<(), Failure> {
         self.waiting.append(rows)?;
         let is_full = self.waiting_bytes() > (self.work.memory() / RUN_SHARE).min(MAX_RUN_BYTES);
-        if is_full { self.end_run() } else { Ok(()) }
+        if is_full { self.end_run(SAMPLE_BLOCKS) } else { Ok(()) }
     }
 
     /// The scratch file, unless there was no row. It can be read, but is not durable yet.
     pub(in crate::batch) fn finish(mut self) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
-        self.end_run()?;
+        let file_bytes = self.work.plan().target.file_bytes;
+        self.end_run(sample_blocks(self.work.request.batch.batch, self.waiting_bytes() as u64, file_bytes))?;
         let mut unsynced = Unsynced::new(self.work.files);
         let file = self.file.map(|file| file.finish(self.work, Some(&mut unsynced))).transpose()?;
         let location = &self.work.plan().target.location;
@@ -73,7 +77,8 @@ impl<'a> RunWriter<'a> {
         self.waiting.bytes() + self.waiting.rows() * SORTING_BYTES
     }
 
-    fn end_run(&mut self) -> Result<(), Failure> {
+    /// The first run also gives a sample of so many blocks.
+    fn end_run(&mut self, sample_blocks: usize) -> Result<(), Failure> {
         let count = self.waiting.rows();
         if count == 0 {
             return Ok(());
@@ -86,7 +91,7 @@ impl<'a> RunWriter<'a> {
         };
         let (rows, mut run) = self.waiting.take(self.waiting.sorted(), block_rows)?;
         if file.index.sample_rows == 0 {
-            let sample = first_rows(&self.schema, &rows, count.min(SAMPLE_BLOCKS * block_rows)).map_err(unsorted)?;
+            let sample = first_rows(&self.schema, &rows, count.min(sample_blocks * block_rows)).map_err(unsorted)?;
             file.index.sample_rows = sample.num_rows() as u64;
             file.index.sample_bytes = encoded_bytes(self.work, sample)?;
         }
@@ -94,6 +99,14 @@ impl<'a> RunWriter<'a> {
         file.index.runs.push(run);
         Ok(())
     }
+}
+
+/// The size of the sample in a batch that has only one run, of `run_bytes`. A whole sample would be a large part of its work.
+///
+/// A unit's batches have consecutive numbers. So either one of them takes a whole sample, or all their rows fit into one file.
+fn sample_blocks(batch: BatchNo, run_bytes: u64, file_bytes: u64) -> usize {
+    let is_small = run_bytes <= file_bytes / u64::from(BATCHES_PER_SAMPLE);
+    if is_small && !batch.0.is_multiple_of(BATCHES_PER_SAMPLE) { 1 } else { SAMPLE_BLOCKS }
 }
 
 /// The first `count` rows, as a packing batch will read them.
@@ -109,4 +122,22 @@ fn encoded_bytes(work: &Work<'_>, rows: RecordBatch) -> Result<u64, Failure> {
         |rows: &[RecordBatch]| encode_file(&writer_schema(target), rows, target.zstd_level).map(|file| file.len());
     let bytes = size(&[rows]).and_then(|whole| Ok(whole.saturating_sub(size(&[])?)));
     Ok(bytes.or_internal("estimating the size of data files")? as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn batches_that_together_exceed_a_file_take_a_whole_sample() {
+        const FILE_BYTES: u64 = 800;
+        for run_bytes in [1, 100, 101, 400, 801] {
+            let count = u32::try_from(FILE_BYTES / run_bytes + 1).unwrap();
+            for first in 0..20 {
+                let samples = (first..first + count).map(|batch| sample_blocks(BatchNo(batch), run_bytes, FILE_BYTES));
+                assert_eq!(samples.max(), Some(SAMPLE_BLOCKS), "{run_bytes} bytes from batch {first}");
+            }
+        }
+        assert_eq!(sample_blocks(BatchNo(1), 100, FILE_BYTES), 1);
+    }
 }
