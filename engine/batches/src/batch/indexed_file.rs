@@ -14,7 +14,7 @@ use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use twox_hash::XxHash3_64;
 
 use super::failures::{changed, open_staged};
-use super::work::{Counters, Work};
+use super::work::Work;
 
 const TRAILER_BYTES: u64 = 16;
 
@@ -51,24 +51,7 @@ impl IndexedWriter {
     ) -> Result<StagedFile, Failure> {
         self.write(index)?;
         self.write(&[(index.len() as u64).to_le_bytes(), XxHash3_64::oneshot(index).to_le_bytes()].concat())?;
-        let finished = match unsynced {
-            Some(unsynced) => self.sink.finish_into(unsynced),
-            None => self.sink.finish(),
-        };
-        let (bytes, content) = finished.or_failure("writing a scratch file", &self.place)?;
-        Counters::add(&work.counters.bytes_written, bytes);
-        let location = self.place;
-        Ok(StagedFile {
-            location,
-            kind,
-            rows,
-            bytes,
-            content,
-            partition: Vec::new(),
-            adopted: None,
-            layout: None,
-            proven: None,
-        })
+        work.finish_file(self.sink, &self.place, kind, rows, unsynced).or_failure("writing a scratch file", &self.place)
     }
 }
 

@@ -1,5 +1,6 @@
 //! One hand-out of a batch with all that it needs: what to do, where files go, how to stop.
 
+use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -8,12 +9,12 @@ use skein_engine_catalogs::iceberg::names::{Handout, staged_path};
 use skein_engine_rows::transform::{MaskingKeys, Transform};
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::internal;
-use skein_engine_storage::files::{Files, Throttle};
+use skein_engine_storage::files::{Files, StagedWriter, Throttle, Unsynced};
 use skein_engine_storage::progress::ReadProgress;
 use skein_engine_storage::threads::lock;
 use skein_expr::{Expression, Kind};
 use skein_model::connection::LegacyEngine;
-use skein_model::data_plane::{BatchRequest, BatchResult, Failure, FileReadings, StagedFile};
+use skein_model::data_plane::{BatchRequest, BatchResult, Failure, FileReadings, StagedFile, StagedKind};
 use skein_model::evidence::{BatchEvidence, RuleCheck};
 use skein_model::plan::{Batch, BatchKind, Origin, Plan};
 
@@ -231,6 +232,33 @@ impl<'a> Work<'a> {
             Handout { epoch, batch, attempt },
             self.first_file.wrapping_add(number),
         )
+    }
+
+    /// Ends a file that has no partition yet, and counts its bytes. It is durable at once, unless that is left to `unsynced`.
+    pub(super) fn finish_file(
+        &self,
+        sink: StagedWriter,
+        location: &str,
+        kind: StagedKind,
+        rows: u64,
+        unsynced: Option<&mut Unsynced>,
+    ) -> io::Result<StagedFile> {
+        let (bytes, content) = match unsynced {
+            Some(unsynced) => sink.finish_into(unsynced)?,
+            None => sink.finish()?,
+        };
+        Counters::add(&self.counters.bytes_written, bytes);
+        Ok(StagedFile {
+            location: location.to_owned(),
+            kind,
+            rows,
+            bytes,
+            content,
+            partition: Vec::new(),
+            adopted: None,
+            layout: None,
+            proven: None,
+        })
     }
 
     /// Removes the files of the workers that had this hand-out before, if any had.

@@ -1,7 +1,8 @@
 //! Writes identities by the range of their key's hash: into a file for each range, or into the one file of a shuffle.
 
 use arrow::datatypes::SchemaRef;
-use skein_engine_storage::failure::{OrInternal, internal};
+use skein_engine_storage::failure::{OrFailure, OrInternal, internal};
+use skein_engine_storage::files::Unsynced;
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 
 use super::identity::{Identities, Identity, KeyColumns, range_of};
@@ -66,8 +67,16 @@ impl IdentityFiles {
         self.write_above(work, 0)?;
         match self {
             Self::ByRange { ranges, .. } => {
-                let written = (0..).zip(ranges).filter_map(|(range, (_, writer))| Some((range, writer?)));
-                written.map(|(range, writer)| writer.finish(work, StagedKind::Identities { range })).collect()
+                // Together, the files sync their folder once, and their uploads overlap.
+                let mut unsynced = Unsynced::new(work.files);
+                let mut files = Vec::new();
+                for (range, (_, writer)) in (0..).zip(ranges) {
+                    if let Some(writer) = writer {
+                        files.push(writer.finish(work, StagedKind::Identities { range }, Some(&mut unsynced))?);
+                    }
+                }
+                unsynced.sync().or_failure("writing scratch files", &work.path(0)?)?;
+                Ok(files)
             }
             Self::Shuffled { sections, .. } => Ok(vec![sections.finish(work)?.0]),
         }

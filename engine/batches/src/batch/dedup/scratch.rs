@@ -22,12 +22,12 @@ use parquet::file::statistics::Statistics;
 use parquet::file::writer::{SerializedFileWriter, SerializedPageWriter, TrackedWrite};
 use parquet::schema::types::ColumnDescPtr;
 use skein_engine_storage::failure::{OrFailure, of_error};
-use skein_engine_storage::files::StagedWriter;
+use skein_engine_storage::files::{StagedWriter, Unsynced};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::problem::Code;
 
 use super::identity::HASH_BYTES;
-use crate::batch::work::{Counters, Work};
+use crate::batch::work::Work;
 
 /// Rows of a record batch read from scratch.
 const READ_ROWS: usize = 4 * 1024;
@@ -126,23 +126,16 @@ impl ScratchWriter {
         group.close().map(drop)
     }
 
-    /// Ends the file.
-    pub(crate) fn finish(self, work: &Work<'_>, kind: StagedKind) -> Result<StagedFile, Failure> {
+    /// Ends the file. It is durable at once, unless that is left to `unsynced`.
+    pub(crate) fn finish(
+        self,
+        work: &Work<'_>,
+        kind: StagedKind,
+        unsynced: Option<&mut Unsynced>,
+    ) -> Result<StagedFile, Failure> {
         let sink = self.writer.into_inner();
         let sink = sink.map_err(|error| of_error("writing a scratch file", &self.place, &error, Code::Internal))?;
-        let (bytes, content) = sink.finish().or_failure("writing a scratch file", &self.place)?;
-        Counters::add(&work.counters.bytes_written, bytes);
-        Ok(StagedFile {
-            location: self.place,
-            kind,
-            rows: self.rows,
-            bytes,
-            content,
-            partition: Vec::new(),
-            adopted: None,
-            layout: None,
-            proven: None,
-        })
+        work.finish_file(sink, &self.place, kind, self.rows, unsynced).or_failure("writing a scratch file", &self.place)
     }
 }
 

@@ -74,20 +74,9 @@ impl<'a> SparkFiles<'a> {
             let from = work.files.open(&listed.location).map_err(|error| unreadable(&listed.location, &error))?;
             let mut writer = work.files.create_new(&location).map_err(failed)?;
             io::copy(&mut BufReader::with_capacity(COPY_BUFFER_BYTES, from.from(0)), &mut writer).map_err(failed)?;
-            let (bytes, content) = writer.finish_into(&mut unsynced).map_err(failed)?;
+            let file = work.finish_file(writer, &location, StagedKind::Data, listed.rows, Some(&mut unsynced));
+            files.push(file.map_err(failed)?);
             Counters::add(&work.counters.rows_written, listed.rows);
-            Counters::add(&work.counters.bytes_written, bytes);
-            files.push(StagedFile {
-                location,
-                kind: StagedKind::Data,
-                rows: listed.rows,
-                bytes,
-                content,
-                partition: Vec::new(),
-                adopted: None,
-                layout: None,
-                proven: None,
-            });
         }
         unsynced.await_uploads().or_failure("writing a data file", &work.plan().target.location)?;
         for file in &mut files {

@@ -370,23 +370,10 @@ impl<'a> Sink<'a> {
         let OpenFile { number, partition, encoder, place, .. } = file;
         let rows = encoder.rows();
         let sink = encoder.finish(&mut self.format, &mut self.codec).map_err(|error| broken(&place, &error))?;
-        let (bytes, content) = sink.finish_into(&mut self.unsynced).or_failure("writing a data file", &place)?;
+        let file = self.work.finish_file(sink, &place, StagedKind::Data, rows, Some(&mut self.unsynced));
+        let file = file.or_failure("writing a data file", &place)?;
         Counters::add(&self.work.counters.rows_written, rows);
-        Counters::add(&self.work.counters.bytes_written, bytes);
-        self.done.push((
-            number,
-            StagedFile {
-                location: place,
-                kind: StagedKind::Data,
-                rows,
-                bytes,
-                content,
-                partition,
-                adopted: None,
-                layout: None,
-                proven: None,
-            },
-        ));
+        self.done.push((number, StagedFile { partition, ..file }));
         Ok(())
     }
 }

@@ -158,7 +158,7 @@ impl DuplicatesFile {
 
     pub(super) fn finish(self, work: &Work<'_>, kind: StagedKind) -> Result<Option<StagedFile>, Failure> {
         match self {
-            Self::Plain { file, .. } => file.map(|file| file.finish(work, kind)).transpose(),
+            Self::Plain { file, .. } => file.map(|file| file.finish(work, kind, None)).transpose(),
             Self::Shuffled(sections) => Ok(Some(sections.finish(work)?.0)),
         }
     }
