@@ -8,19 +8,16 @@
 //!
 //! A partition with more rows than the set can hold is read twice: the first pass finds the repeated rows through a temporary file.
 
-use std::hint::black_box;
-
 use arrow::array::RecordBatch;
 use arrow::buffer::BooleanBuffer;
-use hashbrown::HashTable;
 use skein_engine_rows::checksum::RowComparer;
 use skein_engine_rows::dictionaries;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::RuleCheck;
 
-use super::distinct::distinct;
-use super::spill::{SpilledHashes, hashes_in_memory};
+use super::positions::{FETCHED_TOGETHER, PositionTable};
+use super::spill::{DistinctHashes, SpilledHashes, hashes_in_memory};
 use crate::batch::work::Work;
 
 /// Part of a batch's memory that held rows may take.
@@ -29,14 +26,10 @@ const HELD_SHARE: usize = 2;
 const SET_EIGHTHS: usize = 3;
 /// Most bytes of held rows, whatever memory there is.
 const MAX_HELD_BYTES: usize = 32 << 20;
-/// Rows whose places in the set are fetched before any of them is entered: the set is larger than a processor's cache, and
-/// fetches that do not wait for each other overlap.
-const FETCHED_TOGETHER: usize = 64;
 
-/// The memory of a set that is made for so many rows and never grows: their hashes, and a table with a power of two of slots.
+/// The memory of a set that is made for so many rows and never grows: their hashes, and the table.
 fn reserved_bytes(rows: usize) -> usize {
-    let slots = rows.saturating_add(rows / 7).checked_next_power_of_two().unwrap_or(usize::MAX);
-    rows.saturating_mul(size_of::<u128>()).saturating_add(slots.saturating_mul(size_of::<u32>() + 1))
+    rows.saturating_mul(size_of::<u128>()).saturating_add(PositionTable::bytes_for(rows))
 }
 
 /// Finds repeated rows of one partition after the other.
@@ -47,7 +40,7 @@ pub(crate) struct Duplicates {
     /// Hashes of the kept rows of the partition, in the order in which they were kept.
     hashes: Vec<u128>,
     /// Positions in `hashes`.
-    places: HashTable<u32>,
+    places: PositionTable,
     /// The kept rows from the first on, until memory is short.
     held: Vec<RecordBatch>,
     /// Position of the first row of each held batch.
@@ -60,7 +53,8 @@ pub(crate) struct Duplicates {
     compared: u64,
     by_hash_alone: u64,
     kept: u64,
-    distinct: u64,
+    /// The kept rows of all partitions as they were passed on, for the check. It relies neither on the set nor on the partitions.
+    kept_hashes: DistinctHashes,
     /// The most hashes of a set that grows, and the most memory of one whose size is known at once.
     most_hashes: usize,
     most_reserved_bytes: usize,
@@ -85,7 +79,6 @@ pub(crate) struct FirstPass {
 #[derive(Debug)]
 struct SecondPass {
     repeats: BooleanBuffer,
-    kept: SpilledHashes,
     /// Of the hashes in their order, in each pass. Rows are dropped by their numbers, so both must have seen the same.
     digests: (u64, u64),
 }
@@ -115,7 +108,7 @@ impl Duplicates {
         Self {
             rule: rule.to_owned(),
             hashes: Vec::new(),
-            places: HashTable::new(),
+            places: PositionTable::with_capacity(0),
             held: Vec::new(),
             held_from: Vec::new(),
             held_bytes: 0,
@@ -125,7 +118,7 @@ impl Duplicates {
             compared: 0,
             by_hash_alone: 0,
             kept: 0,
-            distinct: 0,
+            kept_hashes: DistinctHashes::default(),
             most_hashes: hashes_in_memory(work),
             most_reserved_bytes: work.memory() / 8 * SET_EIGHTHS,
             threads: work.threads,
@@ -142,7 +135,7 @@ impl Duplicates {
         self.promised_rows = usize::try_from(rows).unwrap_or(usize::MAX);
         if reserved_bytes(self.promised_rows) <= self.most_reserved_bytes {
             self.hashes.reserve_exact(self.promised_rows);
-            self.places.reserve(self.promised_rows, |_| 0);
+            self.places = PositionTable::with_capacity(self.promised_rows);
         }
         Ok(())
     }
@@ -158,32 +151,29 @@ impl Duplicates {
 
     /// From here to the partition's end, the `first` pass says which rows are repeated.
     pub(crate) fn begin_second_pass(&mut self, first: FirstPass) -> Result<(), Failure> {
-        let mut kept = SpilledHashes::new(self.threads)?;
-        kept.extend(&self.hashes)?;
-        self.kept += self.hashes.len() as u64;
-        (self.hashes, self.places, self.held) = Default::default();
+        self.forget_rows();
         let repeats = first.hashes.repeats(first.rows)?;
-        self.second_pass = Some(SecondPass { repeats, kept, digests: (first.digest, 0) });
+        self.second_pass = Some(SecondPass { repeats, digests: (first.digest, 0) });
         Ok(())
     }
 
-    /// Counts how many different rows the partition has kept, from the list and not from the set, and forgets it.
-    pub(crate) fn end_partition(&mut self) -> Result<(), Failure> {
-        if let Some(SecondPass { kept, digests, .. }) = self.second_pass.take() {
-            if digests.0 != digests.1 {
-                return Err(internal("dropping duplicates", "two reads of one partition gave different rows"));
-            }
-            self.distinct += kept.distinct()?;
+    fn end_partition(&mut self) -> Result<(), Failure> {
+        if let Some(SecondPass { digests, .. }) = self.second_pass.take()
+            && digests.0 != digests.1
+        {
+            return Err(internal("dropping duplicates", "two reads of one partition gave different rows"));
         }
-        self.kept += self.hashes.len() as u64;
-        // The count takes the table's memory.
-        self.places = HashTable::new();
-        self.distinct += distinct(&std::mem::take(&mut self.hashes));
         self.passed_rows = 0;
+        self.forget_rows();
+        Ok(())
+    }
+
+    fn forget_rows(&mut self) {
+        self.hashes = Vec::new();
+        self.places = PositionTable::with_capacity(0);
         self.held.clear();
         self.held_from.clear();
         self.held_bytes = 0;
-        Ok(())
     }
 
     /// The rows of the present batch that repeat an earlier one, among those that are `wanted`. `hashes` has one for each row.
@@ -194,23 +184,16 @@ impl Duplicates {
     ) -> Result<Vec<usize>, Failure> {
         let before = self.passed_rows;
         self.passed_rows += hashes.len();
-        if let Some(SecondPass { repeats, kept, digests }) = &mut self.second_pass {
+        if let Some(SecondPass { repeats, digests }) = &mut self.second_pass {
             digests.1 = digest(digests.1, hashes);
-            let mut repeated = Vec::new();
-            for (row, hash) in hashes.iter().enumerate().filter(|(row, _)| wanted(*row)) {
-                if before + row < repeats.len() && repeats.value(before + row) {
-                    repeated.push(row);
-                } else {
-                    kept.push(*hash, 0)?;
-                    self.kept += 1;
-                }
-            }
+            let is_repeat = |row: usize| before + row < repeats.len() && repeats.value(before + row);
+            let repeated: Vec<usize> = (0..hashes.len()).filter(|row| wanted(*row) && is_repeat(*row)).collect();
             self.by_hash_alone += repeated.len() as u64;
             return Ok(repeated);
         }
         for (first, hashes) in (0..).step_by(FETCHED_TOGETHER).zip(hashes.chunks(FETCHED_TOGETHER)) {
             for hash in hashes {
-                black_box(self.places.find(*hash as u64, |_| true));
+                self.places.prefetch(*hash);
             }
             for (row, hash) in (first..).zip(hashes).filter(|(row, _)| wanted(*row)) {
                 self.enter(row, *hash);
@@ -222,25 +205,23 @@ impl Duplicates {
     /// Notes the row `row` of the present batch as kept, or as repeated.
     #[inline]
     fn enter(&mut self, row: usize, hash: u128) {
-        let hashes = &self.hashes;
-        let same = |place: &u32| hashes[*place as usize] == hash;
-        let entry = self.places.entry(hash as u64, same, |place| hashes[*place as usize] as u64);
-        match entry {
-            hashbrown::hash_table::Entry::Occupied(entry) => {
-                self.repeated.push((row as u32, *entry.get()));
-            }
-            hashbrown::hash_table::Entry::Vacant(entry) => {
-                entry.insert(
-                    u32::try_from(hashes.len()).expect("a batch has fewer than 2^32 rows: the plan cuts long before"),
-                );
-                self.hashes.push(hash);
-            }
+        match self.places.find_or_append(hash, |place| self.hashes[place]) {
+            Some(place) => self.repeated.push((row as u32, place as u32)),
+            None => self.hashes.push(hash),
         }
     }
 
-    /// After the rows of `batch` were looked up: `kept` are those that were first. Holds them, and compares the others
-    /// with what they repeat.
-    pub(crate) fn end_batch(&mut self, batch: &RecordBatch, kept: &RecordBatch) -> Result<(), Failure> {
+    /// After the rows of `batch` were looked up: `kept` are those that were first, with their `kept_hashes`. Holds them, and compares
+    /// the others with what they repeat.
+    pub(crate) fn end_batch(
+        &mut self,
+        work: &Work<'_>,
+        batch: &RecordBatch,
+        kept: &RecordBatch,
+        kept_hashes: &[u128],
+    ) -> Result<(), Failure> {
+        self.kept += kept.num_rows() as u64;
+        self.kept_hashes.extend(work, kept_hashes)?;
         if self.second_pass.is_some() {
             return Ok(());
         }
@@ -284,10 +265,12 @@ impl Duplicates {
         Ok(())
     }
 
-    /// The rule's own checks, after the last partition.
-    pub(crate) fn checks(&self) -> [RuleCheck; 2] {
-        let (kept, distinct) = (self.kept, self.distinct);
-        [
+    /// Ends the last partition, and returns the rule's own checks.
+    pub(crate) fn finish(mut self) -> Result<[RuleCheck; 2], Failure> {
+        self.end_partition()?;
+        let kept = self.kept;
+        let distinct = self.kept_hashes.count()?;
+        Ok([
             RuleCheck {
                 rule: self.rule.clone(),
                 checked: format!("each of {kept} kept rows is different from all others of its partition"),
@@ -303,6 +286,6 @@ impl Duplicates {
                 holds: true,
                 found: String::new(),
             },
-        ]
+        ])
     }
 }

@@ -147,11 +147,8 @@ impl DistinctHashes {
         Ok(())
     }
 
-    /// The count so far. The next begins afresh.
-    pub(crate) fn take(&mut self) -> Result<u64, Failure> {
-        let count = self.spilled.take().map_or_else(|| Ok(distinct(&self.hashes)), SpilledHashes::distinct);
-        self.hashes.clear();
-        count
+    pub(crate) fn count(self) -> Result<u64, Failure> {
+        self.spilled.map_or_else(|| Ok(distinct(&self.hashes)), SpilledHashes::distinct)
     }
 }
 

@@ -5,9 +5,12 @@ use arrow::array::{
 };
 use arrow::compute::concat_batches;
 use arrow::datatypes::Int64Type;
+use skein_engine_rows::checksum::RowComparer;
+use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::problem::Code;
 
-use crate::batch::fixture::{Warehouse, hashes, rows_of, staged, table};
+use crate::batch::dedup::exact::Duplicates;
+use crate::batch::fixture::{Warehouse, hashes, request, rows_of, staged, table};
 
 /// Rows with their number as `id`, so that it is seen which ones were kept.
 fn numbered(n: &[i32], text: &[Option<&str>]) -> RecordBatch {
@@ -52,7 +55,6 @@ fn exact_duplicates_are_dropped_across_the_labels_of_different_partition_specs()
     let warehouse = Warehouse::new();
     warehouse.add("a", &numbered(&[1, 2], &[Some("a"), Some("b")]));
     warehouse.add("b", &numbered(&[1, 3], &[Some("a"), Some("c")]));
-    // A computed column switches off the read-back's own search for duplicates.
     for schema in ["", "\n  schema: { compute: [{ name: text, sql: \"trim(text)\" }] }"] {
         let mut plan = warehouse.plan(&format!("  clean: [{{ dropDuplicates: exact }}]{schema}"));
         plan.source.files.update_at(0, |file| file.partition = vec![Some("dt=1".to_owned())]);
@@ -78,10 +80,32 @@ fn exact_duplicates_are_dropped_within_their_partition_and_across_its_files() {
         checks.iter().any(|checked| checked.contains("3 compared value by value, 0 by row128 alone")),
         "{checks:?}"
     );
-    assert!(checks.iter().any(|checked| checked.contains("each of 7 rows in the files is different")), "{checks:?}");
+    assert!(checks.iter().any(|checked| checked.contains("each of 7 kept rows is different")), "{checks:?}");
     let found = rows_of(&ran.files).unwrap();
     let unique = hashes(&found);
     assert!(unique.windows(2).all(|pair| pair[0] != pair[1]));
+}
+
+#[test]
+fn a_duplicate_that_the_set_has_missed_fails_the_check() {
+    let warehouse = Warehouse::new();
+    let rows = numbered(&[1, 2], &[Some("a"), Some("b")]);
+    warehouse.add("a", &rows);
+    let plan = Arc::new(warehouse.plan("  clean: [{ dropDuplicates: exact }]"));
+    let request = request(&plan, BatchId { stage: StageNo(0), batch: BatchNo(0) }, &Arc::default());
+    let [check, _] = warehouse.with(&request, |work| {
+        let comparer = RowComparer::new(&rows.schema(), &[0, 1]).unwrap();
+        let mut duplicates = Duplicates::new(work, "clean[0]", comparer);
+        // The set forgets its rows when a partition begins, so it keeps the hash 2 twice.
+        for hashes in [[1, 2], [2, 3]] {
+            duplicates.begin_partition(2).unwrap();
+            assert!(duplicates.find_repeated(&hashes, |_| true).unwrap().is_empty());
+            duplicates.end_batch(work, &rows, &rows, &hashes).unwrap();
+        }
+        duplicates.finish().unwrap()
+    });
+    assert!(!check.holds);
+    assert_eq!(check.found, "3 different rows");
 }
 
 #[test]

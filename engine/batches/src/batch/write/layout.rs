@@ -2,8 +2,6 @@
 //!
 //! In: a plan. Out: [`Layout`]. Not here: the sums (`rows`, `write`, `read_back`).
 
-use std::collections::BTreeSet;
-
 use skein_model::plan::{Origin, Plan};
 use skein_model::types::NameIndex;
 
@@ -48,11 +46,5 @@ impl Layout {
     /// Whether every target column is lossless, so that what must be found is known before the conversion.
     pub(crate) fn all_target_is_lossless(&self) -> bool {
         self.lossless_target == self.target
-    }
-
-    /// Whether equal target rows come from equal source rows: every column of the source is a lossless one of the target.
-    pub(crate) fn target_tells_source_apart(&self) -> bool {
-        let lossless: BTreeSet<&usize> = self.lossless_source.iter().collect();
-        self.source.iter().all(|column| lossless.contains(column))
     }
 }

@@ -26,12 +26,10 @@ use skein_engine_storage::failure::{OrInternal, of_io};
 use skein_engine_storage::files::Unsynced;
 use skein_engine_storage::threads::pipeline;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
-use skein_model::evidence::RuleCheck;
+use skein_model::plan::SparkRole;
 use skein_model::plan::pack::PackMode;
-use skein_model::plan::{Rule, SparkRole};
 use skein_model::round::{FileShare, Partition};
 
-use super::dedup::spill::DistinctHashes;
 use super::runs::RunWriter;
 use super::spark::SparkFiles;
 use super::work::{Counters, Work};
@@ -165,10 +163,6 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
         pass.held_memory = Some(carrying::held_memory(plan, work.batch()?, work.request.memory_bytes));
     }
     let overlapping_bytes = pass.held_memory.map_or(0, |memory| memory.group / OVERLAPPING_GROUP_SHARE);
-    let exact = plan.rules.iter().find(|rule| rule.rule == Rule::DropExactDuplicates);
-    // Over several batches, equal rows may be in different ones: the resolving stage has the check then.
-    let exact = exact.filter(|_| work.request.batch.stage.0 == 0 && summed && layout.target_tells_source_apart());
-    let mut told_apart = DistinctHashes::default();
     let mut partitions = plan.follow.as_ref().map(|_| Vec::new());
     let mut open = None::<&Partition>;
     let read = |send: &mut dyn FnMut(Passing<'a>) -> Result<(), Failure>| {
@@ -189,9 +183,6 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
             expecting.add(work, kept)?;
             let profiled = profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target));
             profiled.or_internal("profiling rows")?;
-            if exact.is_some() {
-                told_apart.extend(work, kept.hashes)?;
-            }
             let carried = match &mut carrier {
                 Some(carrier) => carrier.add(kept, &expecting.expected)?,
                 None => None,
@@ -221,17 +212,6 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     let rejected = passed.removed.last().map_or(0, |removed| removed.rows.rows);
     let (rejects, check) = rejects.map(|writer| writer.finish(rejected)).transpose()?.unzip();
     passed.checks.extend(check);
-    if let Some(rule) = exact {
-        // The files have exactly these rows if their sums agree.
-        let rows = expecting.expected.rows.rows;
-        let distinct = told_apart.take()?;
-        passed.checks.push(RuleCheck {
-            rule: rule.id.clone(),
-            checked: format!("each of {rows} rows in the files is different from all others of its partition"),
-            holds: distinct == rows,
-            found: format!("{distinct} different rows"),
-        });
-    }
     if let Destination::Files(sink) = &mut sink {
         expecting.expected.known = std::mem::take(&mut sink.known);
     }

@@ -294,7 +294,7 @@ impl<'a> RowPass<'a> {
             }
         };
         if let Removal::Here(duplicates) = &mut self.removal {
-            duplicates.end_batch(batch, kept)?;
+            duplicates.end_batch(self.work, batch, kept, &self.hashes)?;
         }
         self.check_kept(kept, place)?;
         if kept.num_rows() == 0 {
@@ -415,7 +415,7 @@ impl<'a> RowPass<'a> {
         Ok(())
     }
 
-    fn passed(mut self, sources: Sources<'_>) -> Result<RowPassTotals<'a>, Failure> {
+    fn passed(self, sources: Sources<'_>) -> Result<RowPassTotals<'a>, Failure> {
         let rules = &self.work.plan().rules;
         let mut checks = Vec::new();
         if let Some((rule, _)) = self.transform.filter() {
@@ -427,15 +427,13 @@ impl<'a> RowPass<'a> {
                 found: format!("{kept_failing} kept rows fail, {removed_passing} removed rows pass"),
             });
         }
-        if let Removal::Here(duplicates) = &mut self.removal {
-            duplicates.end_partition()?;
-            checks.extend(duplicates.checks());
+        let mut changed_keys = Vec::new();
+        match self.removal {
+            Removal::Here(duplicates) => checks.extend(duplicates.finish()?),
+            Removal::Before(_) => changed_keys = self.changed_keys.counts(&sources.readings),
+            Removal::Nothing => {}
         }
         checks.extend(self.changed_keys.failed_check(&sources.readings));
-        let changed_keys = match self.removal {
-            Removal::Before(_) => self.changed_keys.counts(&sources.readings),
-            Removal::Nothing | Removal::Here(_) => Vec::new(),
-        };
         let removed = rules.iter().zip(self.removed).map(|(rule, rows)| Removed { rule: rule.id.clone(), rows });
         let rejected =
             self.work.plan().rejects.as_ref().map(|_| Removed { rule: REJECTS.to_owned(), rows: self.rejected });

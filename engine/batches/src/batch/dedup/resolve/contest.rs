@@ -1,17 +1,15 @@
 //! Finds the duplicates among identities that fit into memory. Each row meets the best earlier row of its key, and one of them loses.
 
 use std::cmp::Ordering;
-use std::hint::black_box;
 use std::ops::Range;
 
-use hashbrown::HashTable;
-use hashbrown::hash_table::Entry;
 use twox_hash::XxHash3_128;
 
 use super::Keys;
 use super::files::{FoundDuplicates, TIED};
 use crate::batch::dedup::distinct::distinct;
 use crate::batch::dedup::identity::{Identity, KeyColumns, Loser};
+use crate::batch::dedup::positions::{FETCHED_TOGETHER, PositionTable};
 
 /// The rule of a row that has not lost.
 const NO_RULE: u32 = u32::MAX;
@@ -19,14 +17,6 @@ const NO_RULE: u32 = u32::MAX;
 const ROW_BYTES: usize = 24 + 2 * 16;
 /// Memory of a key beside its order: its leader, and its share of the table.
 const LEADER_BYTES: usize = size_of::<Leader>() + 12;
-
-/// Rows whose places in the table are fetched before any of them is entered, so that the processor's cache misses overlap.
-const FETCHED_TOGETHER: usize = 64;
-
-/// Ranges are cut by the highest bits of a key, and parts by the lowest.
-fn hash(key: u128) -> u64 {
-    (key >> 32) as u64
-}
 
 /// The best row of a key so far.
 struct Leader {
@@ -49,7 +39,7 @@ struct Leaders {
     rule: u32,
     all: Vec<Leader>,
     /// Positions in `all`.
-    table: HashTable<u32>,
+    table: PositionTable,
     orders: Vec<u8>,
     /// Present if ties stay open: the positions of each row that had the order of its leader, and of that leader.
     /// Such a row is no leader, so it uses the memory that was counted for one.
@@ -60,7 +50,13 @@ impl Leaders {
     fn new(rule: usize, rows: usize, leaves_ties: bool) -> Self {
         let rule = u32::try_from(rule).expect("a plan has few rules");
         let ties = leaves_ties.then(Vec::new);
-        Self { rule, all: Vec::with_capacity(rows), table: HashTable::with_capacity(rows), orders: Vec::new(), ties }
+        Self {
+            rule,
+            all: Vec::with_capacity(rows),
+            table: PositionTable::with_capacity(rows),
+            orders: Vec::new(),
+            ties,
+        }
     }
 
     /// Enters the last of `rows`. Returns the position of the row that loses, unless the key is new.
@@ -103,14 +99,7 @@ impl Leaders {
         if self.all.last().is_some_and(|last| last.key == key) {
             return Some(self.all.len() - 1);
         }
-        let key_of = |leader: &u32| self.all[*leader as usize].key;
-        match self.table.entry(hash(key), |leader| key_of(leader) == key, |leader| hash(key_of(leader))) {
-            Entry::Occupied(entry) => Some(*entry.get() as usize),
-            Entry::Vacant(entry) => {
-                entry.insert(self.all.len() as u32);
-                None
-            }
-        }
+        self.table.find_or_append(key, |leader| self.all[leader].key)
     }
 }
 
@@ -128,8 +117,9 @@ pub(super) struct Contest {
     by_row: Option<Leaders>,
     /// For the check, which does not rely on the table. A key that repeats the one before is left out.
     keys: Vec<u128>,
-    /// Rows without an order that are not entered yet.
-    waiting: Vec<Identity<'static>>,
+    /// Rows that are not entered yet, each with the place of its order in `waiting_orders`.
+    waiting: Vec<(Identity<'static>, Range<usize>)>,
+    waiting_orders: Vec<u8>,
     row_bytes: usize,
 }
 
@@ -148,34 +138,40 @@ impl Contest {
             by_row: earlier_rule(question).map(|rule| Leaders::new(rule, rows, false)),
             keys: Vec::with_capacity(rows),
             waiting: Vec::with_capacity(FETCHED_TOGETHER),
+            waiting_orders: Vec::new(),
             row_bytes: Self::row_bytes(question),
         }
     }
 
     pub(super) fn fits_into(&self, memory: usize) -> bool {
         let rows = self.rows.len() + self.waiting.len();
-        rows * self.row_bytes + self.by_key.orders.len() <= memory && rows < u32::MAX as usize
+        let order_bytes = self.by_key.orders.len() + self.waiting_orders.len();
+        rows * self.row_bytes + order_bytes <= memory && rows < u32::MAX as usize
     }
 
     #[inline]
     pub(super) fn add(&mut self, identity: &Identity<'_>) {
-        if !identity.order.is_empty() {
-            return self.enter(identity);
-        }
-        self.waiting.push(Identity { order: &[], ..*identity });
+        let start = self.waiting_orders.len();
+        self.waiting_orders.extend_from_slice(identity.order);
+        self.waiting.push((Identity { order: &[], ..*identity }, start..self.waiting_orders.len()));
         if self.waiting.len() == FETCHED_TOGETHER {
             self.enter_waiting();
         }
     }
 
-    /// The order in which rows are entered does not change which of them wins.
-    fn enter_waiting(&mut self) {
+    /// Enters the rows that were added. [`Self::has_losers`] and [`Self::best_order`] know only entered rows.
+    pub(super) fn enter_waiting(&mut self) {
         let mut waiting = std::mem::take(&mut self.waiting);
-        for identity in &waiting {
-            black_box(self.by_key.table.find(hash(identity.key), |_| true));
+        let mut orders = std::mem::take(&mut self.waiting_orders);
+        for (identity, _) in &waiting {
+            self.by_key.table.prefetch(identity.key);
         }
-        waiting.drain(..).for_each(|identity| self.enter(&identity));
+        for (identity, order) in waiting.drain(..) {
+            self.enter(&Identity { order: &orders[order], ..identity });
+        }
+        orders.clear();
         self.waiting = waiting;
+        self.waiting_orders = orders;
     }
 
     #[inline]
@@ -201,11 +197,11 @@ impl Contest {
         self.by_key.all.len() < self.rows.len()
     }
 
-    /// The order of the best row of a key. Rows without an order may be waiting, and have none to compare.
+    /// The order of the best row of a key.
     pub(super) fn best_order(&self, key: u128) -> &[u8] {
         let Leaders { all, table, orders, .. } = &self.by_key;
-        let leader = table.find(hash(key), |leader| all[*leader as usize].key == key);
-        leader.map_or(&[], |leader| &orders[all[*leader as usize].order()])
+        let leader = table.find(key, |leader| all[leader].key);
+        leader.map_or(&[], |leader| &orders[all[leader].order()])
     }
 
     pub(super) fn finish(mut self) -> (Keys, FoundDuplicates) {

@@ -199,7 +199,11 @@ impl Range<'_> {
             }
             Ok(contest.fits_into(memory))
         })?;
-        Ok(contest.fits_into(memory).then_some(contest))
+        if !contest.fits_into(memory) {
+            return Ok(None);
+        }
+        contest.enter_waiting();
+        Ok(Some(contest))
     }
 
     /// Shows the identities of a part, file by file.
