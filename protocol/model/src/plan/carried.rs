@@ -56,7 +56,7 @@ impl CarryLimits {
     }
 }
 
-/// What the read-back found in a data file with carried chunks. A packing batch that copies the file adds this up, and does not
+/// The findings of the read-back in a data file with carried chunks. A packing batch that copies the file adds this up, and does not
 /// decode it again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

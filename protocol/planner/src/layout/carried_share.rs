@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use skein_model::inspection::CarriableChunks;
 use skein_model::note::WorkNote;
 use skein_model::plan::carried::{CarryLimits, largest_held_group, takes_source_groups};
+use skein_model::plan::pack::PackMode;
 use skein_model::plan::{Origin, Plan, SparkRole};
 use skein_model::round::Partition;
 use skein_model::types::DataType;
@@ -32,7 +33,9 @@ pub(crate) fn note(plan: &Plan, policy: &Policy, chunks: &CarriableChunks) -> Op
 
 /// Whether Skein's batches write the rows straight into data files.
 fn writes_rows_in_order(plan: &Plan) -> bool {
+    let mut packs = plan.stages.iter().flat_map(|stage| &stage.batches).filter_map(|batch| batch.pack);
     plan.strategy.adopting_batches == 0
+        && !packs.any(|pack| pack.mode == PackMode::Regroup)
         && plan.strategy.spark_role() != Some(SparkRole::Writes)
         && takes_source_groups(&plan.target)
         && (shared_keys(plan).is_some() || is_partitioned_by_keys(plan))
@@ -144,6 +147,9 @@ mod tests {
         {
             assert_eq!(sentence(&format!("  target: {{ connection: lake, {target} }}\n"), &table), None, "{target}");
         }
+        let by_month = "  schema: { cast: [{ column: dt, type: date }] }\n  \
+                        target: { connection: lake, partitioning: [{ column: dt, transform: month }] }\n";
+        assert_eq!(sentence(by_month, &table), None);
         assert_eq!(sentence("  strategy: adopt\n", &table), None);
         assert_eq!(sentence("", &samples::inspection()), None);
     }

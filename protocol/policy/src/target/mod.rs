@@ -57,7 +57,7 @@ section! {
         /// `write.target-file-size-bytes`.
         file_size: Option<FileSize> = optional(),
         /// The compression level of data files, which also sets `write.parquet.compression-level`. By default it is 3, with
-        /// faster settings where files stay about as small.
+        /// faster settings where files stay about as small. If it is set, no column is carried over from the source.
         #[schemars(range(min = MIN_ZSTD_LEVEL, max = MAX_ZSTD_LEVEL))]
         zstd_level: Option<u8> = within(MIN_ZSTD_LEVEL..=MAX_ZSTD_LEVEL),
         /// Whether to publish the number of distinct values of each column, as Puffin statistics for query planners.
