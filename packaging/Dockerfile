@@ -12,7 +12,8 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
 
 FROM debian:bookworm-slim
 # Object stores and catalogs are verified with the system's certificates. Kerberos is loaded at run time.
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libgssapi-krb5-2 && rm -rf /var/lib/apt/lists/*
+# Policies with repositories need git.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates git libgssapi-krb5-2 && rm -rf /var/lib/apt/lists/*
 # Red Hat's krb5.conf includes this folder, and fails without it.
 RUN mkdir -p /etc/krb5.conf.d
 # Files of a node are its user's alone; give mounted folders to this user.

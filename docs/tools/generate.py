@@ -72,7 +72,13 @@ def configuration_reference() -> str:
     for key, field in configuration.sections.items():
         sections.append(tables.section(f"## {key}", field))
         if key == "connections":
-            sections += [tables.section(f"### kind: {kind}", keys) for kind, keys in configuration.connection_kinds.items()]
+            first_kinds: dict[str, str] = {}
+            for kind, keys in configuration.connection_kinds.items():
+                first = first_kinds.setdefault(keys["$ref"], kind)
+                if first == kind:
+                    sections.append(tables.section(f"### kind: {kind}", keys))
+                else:
+                    sections.append(f"### kind: {kind}\n\n{keys['description'].strip()} It has the keys of [`{first}`](#kind-{first}).\n")
             sections.append(tables.section("### hadoop", configuration.definitions["HiveFiles"]["properties"]["hadoop"]))
     return "\n".join(sections)
 

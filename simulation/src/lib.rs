@@ -34,6 +34,7 @@ pub mod marks;
 mod net;
 mod plan;
 mod process;
+mod repositories;
 mod run;
 pub mod scale;
 mod shim;

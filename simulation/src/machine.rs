@@ -19,6 +19,7 @@ use skein_node_cluster::fabric::quic::QuicFabrics;
 use skein_node_cluster::host::{LogLines, Network, Provider};
 use skein_node_cluster::ledger::{LEDGER_NAME, Notice};
 use skein_node_config::{Config, FleetConfig};
+use skein_testing::forge::MemoryForge;
 use skein_testing::memory::{MemoryHost, MemoryLog};
 use skein_testing::scripted::{ScriptedPlane, World, connections};
 use tokio::runtime::{Builder, RngSeed, Runtime};
@@ -78,6 +79,8 @@ pub(crate) struct Machine {
     pub(crate) invitation: Option<(SocketAddr, String)>,
     /// Whom its node asks for machines.
     pub(crate) provider: Option<Arc<dyn Provider>>,
+    /// The forge of its node's repositories, which also stops and starts the writers.
+    pub(crate) forge: Option<MemoryForge>,
 }
 
 /// Half of the seeds have tiny sizes, so that their small tables are divided like large ones.
@@ -104,7 +107,7 @@ impl Machine {
             host.fabric = fabric.clone();
         }
         // By the seed itself: a draw would change every plan that is pinned.
-        let agent = skein_node_config::AgentConfig { background: seed % 4 == 3, model: None };
+        let agent = skein_node_config::AgentConfig { background: seed % 4 == 3, model: None, coding: None };
         let data_catalogs = Vec::from_iter(matches!(seed % 16, 13 | 14).then(|| skein_node_config::DataCatalog {
             name: "lineage".to_owned(),
             url: skein_model::secret::Secret::new("https://lineage.example"),
@@ -143,6 +146,7 @@ impl Machine {
             inflicted: BTreeMap::new(),
             invitation: None,
             provider: None,
+            forge: None,
         }
     }
 
@@ -207,7 +211,11 @@ impl Machine {
             links: self.net.links().clone(),
             inner: fabrics,
         });
-        Env { clock, network, fabrics, provider: self.provider.clone(), ..inner }
+        let env = Env { clock, network, fabrics, provider: self.provider.clone(), ..inner };
+        match &self.forge {
+            Some(forge) => forge.attach(env),
+            None => env,
+        }
     }
 
     /// The machine loses its power now. What its disk keeps of the unsynced writes is drawn at the next start.

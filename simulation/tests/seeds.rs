@@ -139,3 +139,10 @@ fn nothing_is_committed_under_a_version_that_lacks_its_approvals() {
     let output = simulate(&[&["run", "--from=10000000000", "--twice=1"], size].concat());
     assert!(output.status.success(), "{}", said(&output));
 }
+
+#[test]
+fn no_pull_request_is_opened_twice_or_merged_without_its_approval() {
+    let size: &[&str] = sized(&["--seeds=8"], &["--seeds=200", "--demand=3"]);
+    let output = simulate(&[&["run", "--from=11000000000", "--twice=2"], size].concat());
+    assert!(output.status.success(), "{}", said(&output));
+}

@@ -35,7 +35,7 @@ fn plane(config: &mut Config) -> Result<PacedPlane> {
     for connection in config.connections.values() {
         match connection {
             Connection::HiveFiles(hive) => source = source.or(Some(hive)),
-            Connection::HiveServer2(_) => {}
+            Connection::HiveServer2(_) | Connection::GitHub(_) | Connection::GitLab(_) | Connection::Gitea(_) => {}
             Connection::HiveMetastore(_) | Connection::Glue(_) => {
                 bail!("a paced node reads scripts from a connection of kind hive-files")
             }

@@ -1,6 +1,7 @@
 //! A job is a file with the scripts that it runs and the views that they read.
 //! If it writes a table that gets a new name, its uses of that table move together, or it would read other rows than it wrote.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
 
 use itertools::Itertools;
@@ -105,6 +106,22 @@ pub(crate) fn of(Repository { files, variables, .. }: &Repository<'_, '_>, readi
     let mut jobs: Vec<Job> = (0..files.len()).map(job).collect();
     jobs.sort_by_key(|job| job.units.len());
     jobs
+}
+
+/// For each file that another one runs, the outermost files that do.
+///
+/// If `night.sh` runs `load.sh`, which runs `a.sql` and `b.sql`, both SQL files get `night.sh` alone.
+pub(crate) fn outermost(jobs: &[Job]) -> HashMap<usize, Vec<usize>> {
+    let mut run_by: HashMap<usize, Vec<usize>> = HashMap::new();
+    // A job has all files of the jobs that it runs, so it comes before them. Of files that run each other, the first counts.
+    for job in jobs.iter().sorted_by_key(|job| (Reverse(job.files.len()), job.root)) {
+        if !run_by.contains_key(&job.root) {
+            for file in job.files.iter().filter(|file| **file != job.root) {
+                run_by.entry(*file).or_default().push(job.root);
+            }
+        }
+    }
+    run_by
 }
 
 /// A DataFrame can pass to any program, and a column such as `shop.orders.id` binds there only under the table's old name.

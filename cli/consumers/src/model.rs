@@ -22,7 +22,8 @@ use crate::sql::{self, Session, Use};
 /// Most replies for one statement.
 const MAX_REPLIES: usize = 3;
 
-pub(crate) type Ask<'a> = &'a dyn Fn(&RewriteQuestion) -> Result<RewriteReply>;
+/// Asks the model for one statement.
+pub type Ask<'a> = &'a dyn Fn(&RewriteQuestion) -> Result<RewriteReply>;
 
 /// The replies so far, by the positions of the file and of the statement.
 pub(crate) struct Consultation<'a> {

@@ -22,8 +22,13 @@ pub fn recorded(
     pull_request: Option<PullRequest>,
 ) -> RepositoryScan {
     let fitted = |text: &str| shortened(text, MAX_TEXT_CHARS - 40);
-    let consumers =
-        consumers.into_iter().map(|one| Consumer { file: fitted(&one.file), note: fitted(&one.note), ..one }).collect();
+    let stored = |one: Consumer| Consumer {
+        file: fitted(&one.file),
+        note: fitted(&one.note),
+        run_by: one.run_by.iter().map(|job| fitted(job)).collect(),
+        ..one
+    };
+    let consumers = consumers.into_iter().map(stored).collect();
     RepositoryScan {
         consumers,
         unread_files: u32::try_from(unread_files).unwrap_or(u32::MAX),
@@ -103,7 +108,7 @@ impl Scan {
             format!("`{}`", shortened(text, MAX_TEXT_CHARS).replace(['`', '\n', '\r'], "'").replace('|', "\\|"))
         };
         let mut text = format!(
-            "The tables of the policy {} move from Hive to Apache Iceberg. Skein wrote these edits, and does not merge them.\n",
+            "The tables of the policy {} move from Hive to Apache Iceberg. Skein wrote these edits.\n",
             code(policy)
         );
         if self.uses.iter().any(|one| one.consumer.writes && !one.consumer.has_moved()) {

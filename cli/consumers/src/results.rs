@@ -22,6 +22,17 @@ impl Finding {
 }
 
 impl Scan {
+    /// The results of the statements of this new code. Those of Skein's own edits also hold for the old code, which is still in the files.
+    #[must_use]
+    pub fn results(&self, edited_by_skein: Option<&Self>) -> StatementResults {
+        let mut results = StatementResults::new();
+        self.add_results_to(&mut results);
+        if let Some(old) = edited_by_skein {
+            old.add_results_to(&mut results);
+        }
+        results
+    }
+
     /// Adds the results of its verification. Where equal statements have several, the worst counts.
     pub fn add_results_to(&self, results: &mut StatementResults) {
         for one in &self.uses {

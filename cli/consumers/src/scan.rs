@@ -23,7 +23,7 @@ use crate::names::Tables;
 use crate::reader::{Mark, Reader, Reading, Repository, Unit, unchanged};
 use crate::repository::versions::{CommonSql, SPARK_SINCE};
 use crate::repository::{
-    DynamicReach, Engine, Files, Language, Question, Runner, Source, Unread, Variables, engine, mode, versions,
+    Choice, DynamicReach, Engine, Files, Language, Question, Runner, Source, Unread, Variables, engine, mode, versions,
 };
 use crate::sql::Use;
 use crate::sql::rules::PolicyRule;
@@ -72,6 +72,9 @@ pub struct Finding {
     /// The mark that settles it once the engine gives the same result, if nothing else is open.
     #[serde(skip)]
     pub(crate) mark_to_earn: Option<String>,
+    /// For an open mention, the mark in `.skein-engines` which says that it is no use.
+    #[serde(skip)]
+    pub(crate) dismissal: Option<String>,
 }
 
 /// A question about a use that its text does not answer.
@@ -288,6 +291,8 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
             session: Some(marks::session_digest(unit)),
             result: None,
             accepts_rule: unit.review.accepts_rule_effects,
+            run_by: Vec::new(),
+            is_mention: found.is_open,
         },
         open: found.is_open && needs_person,
         evidence,
@@ -302,6 +307,7 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
         fingerprint: unit.fingerprint.clone(),
         names_new_table: found.is_moved,
         mark_to_earn: unit.review.to_earn.clone().filter(|_| awaits_run),
+        dismissal: (found.is_open && needs_person).then(|| marks::dismissal(source, found)),
     };
     let of_table = |table: &TableMapping| {
         let mut finding = finding.clone();
@@ -385,6 +391,11 @@ impl<'a, 'm> Analysis<'a, 'm> {
         for (file, reading) in readings.into_iter().enumerate() {
             scan.add_file(repository.reader(file), reading, &rules);
         }
+        let run_by = jobs::outermost(&jobs);
+        for Finding { consumer, place, .. } in scan.uses.iter_mut().filter(|one| !one.consumer.is_mention) {
+            let roots = run_by.get(&place.0).into_iter().flatten();
+            consumer.run_by = roots.map(|root| repository.files[*root].name.to_owned()).collect();
+        }
         scan.unread.sort();
         scan.unread.dedup();
         scan
@@ -401,6 +412,10 @@ fn hold_for_old_spark(source: &Source<'_>, shown_by: Option<&str>, reading: &mut
                 file: source.stated.name.clone(),
                 line: "spark: VERSION".to_owned(),
                 answers: "a version such as 3.5",
+                choices: &[
+                    Choice { label: "Spark 3.5 or later", value: "3.5" },
+                    Choice { label: "An older Spark", value: "3.4" },
+                ],
             }),
             _ => return,
         }
@@ -421,6 +436,8 @@ fn list_open<'m>(reader: Reader<'_, 'm>, reading: &mut Reading<'m>) {
     }
     let mut seen = HashSet::new();
     open.retain(|one| seen.insert((line_start(&reader.source().text, one.range.start), &one.table.old, one.writes)));
+    let source = reader.source();
+    open.retain(|one| !source.stated.has_mark(&marks::dismissal(source, one), source.stated_path));
     let starts: BTreeSet<usize> = open.iter().map(|one| one.range.start).collect();
     reading.set_aside.retain(|(at, _)| !starts.contains(at));
     let starts: BTreeSet<usize> = open.iter().filter(|one| !one.is_unchanged).map(|one| one.range.start).collect();

@@ -34,6 +34,7 @@ use std::sync::{Arc, OnceLock};
 use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
 use skein_node_runtime::core::Core;
+use skein_node_runtime::task::Task;
 
 use handlers::connections;
 pub use handlers::migrations::actions::MAX_ITEMS;
@@ -93,15 +94,16 @@ pub struct Api {
     assessments: handlers::assessments::Assessments,
     wishes: handlers::proposals::Wishes,
     diffs: handlers::plans::diffs::DiffCache,
+    flows: handlers::plans::diffs::FlowCache,
     /// The OpenAPI document, once somebody asked for it.
     document: OnceLock<String>,
 }
 
-/// The API of a node, to be called below any socket.
+/// The API of a node, to be called below any socket, and the task that requests the cut-overs of policies with a slot.
 ///
 /// # Errors
 /// When the token file can be neither read nor written.
-pub async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Router> {
+pub async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<(Router, Task)> {
     let (env, named) = (core.env.clone(), core.config.tokens.clone());
     let load = move || Tokens::load(&env, &named);
     let tokens = core.env.blocking.call(load).await.map_err(std::io::Error::other)??;
@@ -122,6 +124,7 @@ pub async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Rout
         assessments: handlers::assessments::Assessments::default(),
         wishes: handlers::proposals::Wishes::default(),
         diffs: handlers::plans::diffs::DiffCache::default(),
+        flows: handlers::plans::diffs::FlowCache::default(),
         document: OnceLock::new(),
     });
     let mut all = Router::new();
@@ -139,5 +142,6 @@ pub async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Rout
     }
     let all = all.merge((frontend.pages)(&api));
     let all = all.layer(from_fn_with_state(api.clone(), middleware::handle)).layer(from_fn(request::headers::guarded));
-    Ok(all.with_state(api))
+    let requests = Task::start(handlers::migrations::cutovers::scheduled::request_due(api.clone()));
+    Ok((all.with_state(api), requests))
 }

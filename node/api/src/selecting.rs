@@ -28,22 +28,25 @@ const SQL_KINDS: [&str; 1] = ["hiveserver2"];
 /// The selected datasets and their targets, sorted by dataset.
 pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableName, TableName)>, Problem> {
     let (source, target) = (&policy.spec.source.connection, &policy.spec.target.connection);
-    core.require_policy(policy).await?;
+    let mut shared = Shared::of_policy(policy);
+    shared.extend(policy.spec.repositories.iter().flat_map(Shared::of_repositories));
+    core.require_shared(shared.clone()).await?;
     // The first node defines a connection alone, so its definition may be the one with the mistake.
-    for item in Shared::of_policy(policy) {
+    for item in shared {
         core.ledger.read(|state| state.check_undisputed(&item))?;
     }
-    check_connection(&core.config, source, "source", &SOURCE_KINDS)?;
-    check_connection(&core.config, target, "target", &TARGET_KINDS)?;
+    core.config.check_connection(source, "source", &SOURCE_KINDS)?;
+    core.config.check_connection(target, "target", &TARGET_KINDS)?;
     if let Some(witness) = &policy.spec.validate.witness {
-        check_connection(&core.config, &witness.connection, "witness", &SQL_KINDS)?;
+        core.config.check_connection(&witness.connection, "witness", &SQL_KINDS)?;
     }
     if let Some(spark) = &policy.spec.spark {
-        check_connection(&core.config, &spark.connection, "Spark", &SQL_KINDS)?;
+        core.config.check_connection(&spark.connection, "Spark", &SQL_KINDS)?;
         if let Some(Connection::HiveServer2(server)) = core.config.connections.get(&spark.connection) {
             spark.check_server(server)?;
         }
     }
+    core.config.check_repositories(policy)?;
     let request = SelectRequest { connection: source.clone(), databases: policy.spec.source.databases() };
     core.check_approval(policy)?;
     let team = &policy.metadata.owner;
@@ -98,6 +101,9 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
         let mut witness = policy.spec.validate.witness.iter().filter(|witness| witness.is_about(&dataset));
         witness.try_for_each(|witness| core.check_table(team, &witness.connection, &dataset))?;
         core.check_spark(policy, &dataset)?;
+        if let Some(verify) = policy.spec.repositories.as_ref().and_then(|repositories| repositories.verify.as_ref()) {
+            core.check_table(team, &verify.connection, &dataset)?;
+        }
         merge::claim_target(&policy.spec, &mut owners, &dataset, &name)?;
         targets.push((dataset, name));
     }
@@ -130,26 +136,6 @@ pub(crate) async fn named_views(core: &Core, policy: &Policy) -> Result<Option<S
 
 fn nothing_selected(policy: &Policy, why: impl Into<String>, next: impl Into<String>) -> Problem {
     Problem::new(Code::NothingSelected, format!("the selection of policy {}", policy.metadata.name), why, next)
-}
-
-/// Refuses a connection that there is not, or that is no `place`.
-pub(super) fn check_connection(
-    config: &Config,
-    name: &ConnectionName,
-    place: &str,
-    kinds: &[&str],
-) -> Result<(), Problem> {
-    let Some(connection) = config.connections.get(name) else {
-        let known: Vec<&str> = config.connections.keys().map(|name| name.0.as_str()).collect();
-        let why = format!("the node's configuration has no connection of this name, only: {}", known.join(", "));
-        let next = "correct the name in the policy, or add the connection and start the node again";
-        return Err(Problem::new(Code::ConnectionUnknown, format!("{place} connection {name}"), why, next));
-    };
-    if kinds.contains(&connection.kind()) {
-        return Ok(());
-    }
-    let why = format!("it is of kind {}; a {place} connection is of kind {}", connection.kind(), kinds.join(" or "));
-    Err(Problem::new(Code::ConnectionKind, format!("{place} connection {name}"), why, "name another connection"))
 }
 
 /// The iceberg connection of this name, if there is one.

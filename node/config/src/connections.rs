@@ -7,9 +7,11 @@ use skein_ledger::access::tables::{ConnectionRules, EVERY_TEAM};
 use skein_ledger::definitions::SharedSettings;
 use skein_model::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, in_store};
 use skein_model::ids::ConnectionName;
+use skein_model::problem::{Code, Problem};
 use skein_policy::MAX_APPROVALS;
 
 use super::Config;
+use super::outside::forges::{FORGE_KINDS, check_forge, is_repository_pattern};
 use super::reference::{Lookup, Reference};
 use super::section::section;
 use super::tokens::check_teams;
@@ -20,6 +22,25 @@ impl Config {
     #[must_use]
     pub fn shared_settings(&self, name: &ConnectionName) -> Option<SharedSettings> {
         Some(SharedSettings::of_connection(self.connections.get(name)?, self.rules_of(name)))
+    }
+
+    /// Refuses a connection that is missing, or that is not of one of the `kinds` which can serve as `place`.
+    ///
+    /// # Errors
+    /// `CONNECTION_UNKNOWN` or `CONNECTION_KIND`.
+    pub fn check_connection(&self, name: &ConnectionName, place: &str, kinds: &[&str]) -> Result<(), Problem> {
+        let Some(connection) = self.connections.get(name) else {
+            let known: Vec<&str> = self.connections.keys().map(|name| name.0.as_str()).collect();
+            let why = format!("the node's configuration has no connection of this name, only: {}", known.join(", "));
+            let next = "correct the name in the policy, or add the connection and start the node again";
+            return Err(Problem::new(Code::ConnectionUnknown, format!("{place} connection {name}"), why, next));
+        };
+        if kinds.contains(&connection.kind()) {
+            return Ok(());
+        }
+        let why =
+            format!("it is of kind {}; a {place} connection is of kind {}", connection.kind(), kinds.join(" or "));
+        Err(Problem::new(Code::ConnectionKind, format!("{place} connection {name}"), why, "name another connection"))
     }
 }
 
@@ -40,6 +61,9 @@ pub(super) fn connections(
             check_azure_account(&at, &connection, lookup, errors);
             check_paths(&at, &connection, errors);
             services::check_addresses(&at, &connection, errors);
+            if let Some((kind, forge)) = connection.forge() {
+                check_forge(&at, kind, forge, errors);
+            }
             connections.insert(ConnectionName(name), connection);
         }
     }
@@ -58,10 +82,17 @@ fn of_kind(mut value: Value, at: &str, errors: &mut ConfigErrors) -> Option<Conn
         Some("glue") => section(value, at, errors).map(Connection::Glue),
         Some("iceberg") => section(value, at, errors).map(Connection::Iceberg),
         Some("hiveserver2") => section(value, at, errors).map(Connection::HiveServer2),
+        Some("github") => section(value, at, errors).map(Connection::GitHub),
+        Some("gitlab") => section(value, at, errors).map(Connection::GitLab),
+        Some("gitea") => section(value, at, errors).map(Connection::Gitea),
         // Serde refuses every other kind, and suggests the nearest one.
         Some(_) => section(json!({ "kind": kind }), at, errors),
         None => {
-            errors.add(at, "it has no kind", "write kind: hive-files, hive-metastore, glue, iceberg or hiveserver2");
+            errors.add(
+                at,
+                "it has no kind",
+                "write kind: hive-files, hive-metastore, glue, iceberg, hiveserver2, github, gitlab or gitea",
+            );
             None
         }
     }
@@ -78,8 +109,23 @@ fn rules(connection: &mut Value, at: &str, errors: &mut ConfigErrors) -> Option<
     if own.get("access").is_some_and(Value::is_null) {
         errors.add(format!("{at}.access"), "it is empty", "write rules, or [] to allow no team anything");
     }
+    let is_forge = keys.get("kind").and_then(Value::as_str).is_some_and(|kind| FORGE_KINDS.contains(&kind));
+    let (needed, foreign) = if is_forge { ("repositories", "tables") } else { ("tables", "repositories") };
+    for (index, rule) in own.get("access").and_then(Value::as_array).into_iter().flatten().enumerate() {
+        if rule.is_object() && (rule[needed].is_null() || rule.get(foreign).is_some()) {
+            let why = format!("a rule of this kind of connection needs `{needed}`, and cannot have `{foreign}`");
+            errors.add(format!("{at}.access[{index}]"), why, format!("write {{ teams: […], {needed}: […] }}"));
+        }
+    }
+    if is_forge && own.contains_key("cutover") {
+        errors.add(format!("{at}.cutover"), "a forge has no tables to cut over", "set it on the source's connection");
+    }
     let rules: ConnectionRules = section(own.into(), at, errors)?;
     for (index, rule) in rules.access.iter().flatten().enumerate() {
+        for pattern in rule.repositories.iter().filter(|pattern| !is_repository_pattern(pattern)) {
+            let why = format!("{pattern:?} is not a pattern of repositories");
+            errors.add(format!("{at}.access[{index}].repositories"), why, "write OWNER/NAME, OWNER/* or *");
+        }
         let named = rule.teams.iter().filter(|team| *team != EVERY_TEAM).cloned().collect();
         check_teams(Some(&named).filter(|named| !BTreeSet::is_empty(named)), &format!("{at}.access[{index}]"), errors);
     }
@@ -174,6 +220,9 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut ConfigErrors) {
         Connection::HiveServer2(server) => {
             paths.extend(keyed("caFile", server.ca_file.as_deref()));
             services::check_server(at, server, errors);
+        }
+        Connection::GitHub(forge) | Connection::GitLab(forge) | Connection::Gitea(forge) => {
+            paths.extend(keyed("caFile", forge.ca_file.as_deref()));
         }
     }
     let section = if matches!(connection, Connection::Glue(_)) { "" } else { ".glue" };
@@ -272,7 +321,7 @@ fn check_apart(connections: &Connections, errors: &mut ConfigErrors) {
                 Connection::HiveFiles(source) => std::slice::from_ref(&source.warehouse),
                 Connection::HiveMetastore(source) => &source.allowed_roots,
                 Connection::Glue(source) => &source.allowed_roots,
-                Connection::Iceberg(_) | Connection::HiveServer2(_) => continue,
+                _ => continue,
             };
             for (key, path) in written.iter().filter_map(|(key, path)| Some((key, (*path)?))) {
                 if read

@@ -42,7 +42,7 @@ use errors::ConfigErrors;
 pub use fleet::{DEFAULT_FLEET_LISTEN, FleetConfig, is_machine_name};
 pub use listening::{ApiCertificate, Listening, TlsConfig};
 pub use masking::MaskingKey;
-pub use outside::agent::AgentConfig;
+pub use outside::agent::{AgentConfig, CodingCommand};
 pub use outside::alerts::AlertConfig;
 pub use outside::data_catalogs::{DataCatalog, DataCatalogKind};
 pub use outside::messages::MessagesConfig;
@@ -176,10 +176,11 @@ pub enum Isolation {
 }
 
 impl Config {
-    /// The secrets of all connections, which are removed from problems and log lines.
+    /// The secrets of all connections and of the coding agent, which are removed from problems and log lines.
     #[must_use]
     pub fn secrets(&self) -> Secrets {
-        Secrets::new(self.connections.values().flat_map(Connection::secrets))
+        let of_agent = self.agent.coding.iter().flat_map(CodingCommand::secrets);
+        Secrets::new(self.connections.values().flat_map(Connection::secrets).chain(of_agent))
     }
 
     /// A configuration without connections, for a data plane that needs none: two slots, any free port, plain HTTP.
@@ -209,6 +210,12 @@ impl Config {
         if self.connections.is_empty() {
             warnings.push("connections: there are none, so no policy can be applied".to_owned());
         }
+        for (name, connection) in &self.connections {
+            if connection.forge().is_some() && self.rules_of(name).access.is_none() {
+                warnings
+                    .push(format!("connections.{name}: it has no `access` rules, so no policy may name a repository"));
+            }
+        }
         warnings.extend(self.open_connections(false));
         warnings
     }
@@ -234,7 +241,7 @@ impl Config {
             || self.masking_keys.values().any(|key| key.teams.is_some())
             || groups.any(GroupRule::is_for_teams);
         // A witness or Spark is asked only about tables that the source's rules allow.
-        let has_tables = self.connections.iter().filter(|(_, connection)| connection.kind() != "hiveserver2");
+        let has_tables = self.connections.iter().filter(|(_, connection)| connection.has_tables());
         let open: Vec<&str> = has_tables
             .filter(|(name, _)| self.rules_of(name).access.is_none())
             .map(|(name, _)| name.0.as_str())

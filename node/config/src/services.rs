@@ -142,7 +142,11 @@ pub(super) fn check_addresses(at: &str, connection: &Connection, errors: &mut Co
                 errors.add(format!("{at}.address"), unfit.to_string(), "write HOST:PORT");
             }
         }
-        Connection::HiveFiles(_) | Connection::HiveMetastore(_) => {}
+        Connection::HiveFiles(_)
+        | Connection::HiveMetastore(_)
+        | Connection::GitHub(_)
+        | Connection::GitLab(_)
+        | Connection::Gitea(_) => {}
     }
 }
 

@@ -55,7 +55,7 @@ fn what_is_not_written_has_its_default() {
     let config = parse("node: { dataDir: /d }", 5, &lookup).unwrap();
     let api = Listening { tls: Some(TlsConfig::default()), ..Listening::default() };
     let listen = DEFAULT_LISTEN.parse().unwrap();
-    let agent = super::AgentConfig { background: true, model: None };
+    let agent = super::AgentConfig { background: true, model: None, coding: None };
     assert_eq!(
         config,
         Config {

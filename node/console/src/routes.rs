@@ -133,6 +133,12 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/policies", "the policies", get(policies::list)),
         page("/console/policies/{name}", "a policy", get(policies::show)),
         page("/console/policies/{name}/bundle", "a policy's evidence", get(bundle::of_policy)),
+        form(
+            "/console/policies/{name}/answers",
+            "an answer about code",
+            &[Operate],
+            post(policies::repositories::answer),
+        ),
         page("/console/proposals", "the proposals", get(policies::proposals::list)),
         form("/console/proposals", "a wish", &[Operate], post(policies::proposals::ask)),
         page("/console/proposals/{number}", "a proposal", get(policies::proposals::show)),

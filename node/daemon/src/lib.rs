@@ -6,6 +6,7 @@
 
 mod configuration;
 mod data_disk;
+mod forges;
 mod init;
 mod lines;
 mod otlp;
@@ -119,6 +120,9 @@ enum Command {
         /// How long each may take.
         seconds: u64,
     },
+    /// Work on one repository for the node that started this process.
+    #[command(name = forges::COMMAND, hide = true)]
+    Repository,
     /// Write a sample legacy warehouse in Hive's layout: playlists, the same for the same numbers.
     Sample {
         /// The folder; made if it does not exist.
@@ -168,6 +172,7 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
         Some(Command::LookUp) => look_up(),
         Some(Command::Masks { data, file }) => shared_masks::rebuild(&data, &file),
         Some(Command::Sql { seconds }) => sql::serve(seconds),
+        Some(Command::Repository) => forges::serve(),
         Some(Command::Sample { dir, datasets, rows }) => sample::write(&dir, datasets, rows),
         Some(Command::ManPages { dir }) => man_pages(&dir),
         None => run::run(&arguments.run, plane),

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use rustix::process::{Pid, Signal, kill_process_group};
 use skein_node_cluster::host::{ProgramCall, Programs};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 
 /// Room for a thousand long names.
 const MAX_OUTPUT_BYTES: u64 = 512 << 10;
@@ -31,7 +31,14 @@ impl Programs for System {
 }
 
 /// Kills a call that was given up, with the programs that it started.
-struct Unfinished(Option<Pid>);
+pub(crate) struct Unfinished(Option<Pid>);
+
+impl Unfinished {
+    /// `child` must lead a process group.
+    pub(crate) fn of(child: &Child) -> Self {
+        Self(child.id().and_then(|id| Pid::from_raw(id.cast_signed())))
+    }
+}
 
 impl Drop for Unfinished {
     fn drop(&mut self) {
@@ -53,7 +60,7 @@ pub(crate) async fn run(call: &ProgramCall) -> Result<(ExitStatus, String, Strin
         .process_group(0)
         .spawn()
         .with_context(|| format!("{program} cannot be started"))?;
-    let mut unfinished = Unfinished(child.id().and_then(|id| Pid::from_raw(id.cast_signed())));
+    let mut unfinished = Unfinished::of(&child);
     let input = child.stdin.take();
     let write = async move {
         match input.context("the program has no input")?.write_all(call.input.as_bytes()).await {

@@ -140,6 +140,7 @@ async fn serve(
         log: Arc::new(kept.hiding(config.secrets())),
         provider: provider.clone(),
         programs: Some(Arc::new(crate::programs::System)),
+        forges: Some(Arc::new(crate::forges::SystemForges::new(&config))),
         outbound: Arc::new(skein_node_cluster::env::system::SystemOutbound(config.outgoing_proxy.clone())),
         ..system.env(plane)
     };

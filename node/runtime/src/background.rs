@@ -1,5 +1,5 @@
-//! Starts the tasks that run beside the actors: polls, the search for new tables, scheduled verifications, cut-overs, probation, and
-//! the removal of old documents.
+//! Starts the tasks that run beside the actors: polls, the search for new tables, scheduled verifications, cut-overs, probation, the
+//! followers of repositories, and the removal of old documents.
 
 use std::sync::Arc;
 
@@ -25,5 +25,6 @@ pub fn start(core: &Arc<Core>) -> Vec<Task> {
         Task::start(retire::inventory::serve(core.clone())),
     ];
     tasks.extend(core.clone().start_staging_sweep());
+    tasks.extend(crate::repositories::start(core));
     tasks
 }

@@ -20,6 +20,7 @@ pub mod metrics;
 pub mod planning;
 pub mod policies;
 pub mod published;
+pub mod repositories;
 pub mod retire;
 pub mod round;
 pub mod task;

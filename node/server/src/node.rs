@@ -179,7 +179,7 @@ impl Node {
 
     async fn begin(core: Arc<Core>, frontend: Frontend) -> Result<NodeHandle, NodeError> {
         let boot = core.ledger.boot().boots;
-        let router = skein_node_api::router(core.clone(), frontend).await.map_err(NodeError::Token)?;
+        let (router, requests) = skein_node_api::router(core.clone(), frontend).await.map_err(NodeError::Token)?;
         let at = core.config.listen;
         let (entrance, certificate) = skein_node_api::entrance(&core).await?;
         let server = Server::start(&core.env, at, entrance, router.clone())
@@ -202,6 +202,7 @@ impl Node {
             .chain(skein_node_runtime::background::start(&core))
             .chain(skein_node_runtime::agent::start(&core))
             .chain(subscribing)
+            .chain([requests])
             .collect();
         if core.fleet.peers.fabric().is_none() {
             // What the last start had begun is over; its migrations get a higher epoch. Whoever is alone need not wait for

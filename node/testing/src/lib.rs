@@ -2,5 +2,6 @@
 
 #[macro_use]
 pub mod calls;
+pub mod forge;
 pub mod memory;
 pub mod scripted;

@@ -17,6 +17,7 @@ mod old_plans;
 mod outages;
 mod pieces;
 mod publishing;
+mod repositories;
 mod requests;
 mod same_seed;
 mod sign_in;

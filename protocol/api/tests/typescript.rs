@@ -55,6 +55,7 @@ fn the_plugins_types_are_the_generated_ones() {
     generator.subschema_for::<skein_protocol::programme::ProgrammeOverview>();
     generator.subschema_for::<skein_protocol::usage::TableUsage>();
     generator.subschema_for::<skein_ledger::consumers::ScannedRepository>();
+    generator.subschema_for::<skein_protocol::consumers::RepositoryView>();
     generator.subschema_for::<skein_protocol::assess::AssessProgress>();
     generator.subschema_for::<skein_planner::difference::PlanDifference>();
     let mut types: Vec<String> = generator

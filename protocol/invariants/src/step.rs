@@ -219,6 +219,9 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::AnomaliesMarked { .. }
         | Entry::ConsumersReported { .. }
         | Entry::UsageReported(_)
+        | Entry::RepositoryFollowed { .. }
+        | Entry::CodeQuestionAnswered { .. }
+        | Entry::CutoverPostponed { .. }
         | Entry::Exported { .. }
         | Entry::ViewDeleted { .. }
         | Entry::AuditSealed { .. }

@@ -127,6 +127,7 @@ impl ProofLevel {
 /// A use of a table in code.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Consumer {
     /// The source table.
     pub table: TableName,
@@ -156,6 +157,12 @@ pub struct Consumer {
     /// Whether a review accepts that a rule of the policy changes its result.
     #[serde(default)]
     pub accepts_rule: bool,
+    /// The outermost files that run its file. Empty if no other file does.
+    #[serde(default)]
+    pub run_by: Vec<String>,
+    /// Whether it is an open mention, which may be no use at all.
+    #[serde(default)]
+    pub is_mention: bool,
 }
 
 impl Consumer {
@@ -175,6 +182,18 @@ impl Consumer {
             session: None,
             result: None,
             accepts_rule: false,
+            run_by: Vec::new(),
+            is_mention: false,
+        }
+    }
+
+    /// The jobs that it belongs to, each named by the file that starts it. An open mention belongs to none.
+    #[must_use]
+    pub fn jobs(&self) -> &[String] {
+        match self.run_by.as_slice() {
+            _ if self.is_mention => &[],
+            [] => std::slice::from_ref(&self.file),
+            jobs => jobs,
         }
     }
 
@@ -291,6 +310,39 @@ pub struct RepositoryScan {
     pub commit: Option<ScannedCommit>,
 }
 
+impl RepositoryScan {
+    /// The [name](name_of_remote) of the remote from which its commit came.
+    #[must_use]
+    pub fn remote_name(&self) -> Option<String> {
+        self.commit.as_ref()?.remote.as_deref().map(name_of_remote)
+    }
+}
+
+/// A remote's host and path, which are the same over HTTPS and SSH. A port stays unless it is the usual one.
+#[must_use]
+pub fn name_of_remote(url: &str) -> String {
+    match split_url(url).or_else(|| split_scp_address(url)) {
+        Some((host, path)) => format!("{}/{}", host.to_lowercase(), path.trim_matches('/').trim_end_matches(".git")),
+        None => url.trim_start_matches("file://").to_owned(),
+    }
+}
+
+fn split_url(url: &str) -> Option<(&str, &str)> {
+    let rest = ["https://", "http://", "ssh://"].iter().find_map(|scheme| url.strip_prefix(scheme))?;
+    let (authority, path) = rest.split_once('/')?;
+    let host = authority.split_once('@').map_or(authority, |(_, host)| host);
+    let without_port = [":22", ":80", ":443"].iter().find_map(|port| host.strip_suffix(port));
+    Some((without_port.unwrap_or(host), path))
+}
+
+/// A user other than `git` stays in the host, because that user's paths begin in their home.
+fn split_scp_address(url: &str) -> Option<(&str, &str)> {
+    let (host, path) = url.strip_prefix("git@").unwrap_or(url).split_once(':')?;
+    let path = path.strip_prefix('/').unwrap_or(path);
+    let is_address = !host.is_empty() && !host.contains('/') && !path.is_empty() && !path.starts_with('/');
+    is_address.then_some((host, path))
+}
+
 /// Records the scan of a repository in the place of its last one, or the results of a verification, or both.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -341,6 +393,10 @@ impl ScannedRepository {
 
 /// The advice for writers that have not moved. Where a merge deploys, a running job would write the new table too early.
 pub const MOVE_WRITERS: &str = "put the edits of `skein consumers rewrite` on a branch, and scan that branch under the same name. Merge it when the jobs are stopped for the cut-over, and start them only afterwards";
+
+/// The advice for code that has not moved, where the fleet follows the repositories.
+pub const MOVE_FOLLOWED_CODE: &str =
+    "answer the questions in `skein inbox`, or commit the change to the pull request. Skein scans each new commit";
 
 /// The first few of `writers` in a sentence.
 #[must_use]

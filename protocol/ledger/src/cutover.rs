@@ -9,7 +9,9 @@ use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::Problem;
 use skein_policy::{Approval, CutoverRules, StopWriters};
 
-/// The steps of a cut-over, in order.
+use crate::repositories::ReviewedCommit;
+
+/// The steps of a cut-over. They are in order, except for the last two: see [`CutoverStep::precedes`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum CutoverStep {
@@ -43,6 +45,10 @@ pub enum CutoverStep {
     Revert,
     /// Its tables are back, and the command moves the writers to the sources.
     SwitchBack,
+    /// The tables are handed over, and the writers must stay stopped until the pull requests are merged.
+    Merge,
+    /// Its tables are back, and the writers must stay stopped until the opposite pull requests are merged.
+    MergeBack,
 }
 
 impl CutoverStep {
@@ -55,7 +61,18 @@ impl CutoverStep {
     /// Whether a revert is under way.
     #[must_use]
     pub fn is_reverting(self) -> bool {
-        matches!(self, Self::Revert | Self::SwitchBack)
+        matches!(self, Self::Revert | Self::MergeBack | Self::SwitchBack)
+    }
+
+    /// Whether it comes before `other`. Stored variants cannot move, so `<` is wrong for the two merges.
+    #[must_use]
+    pub fn precedes(self, other: Self) -> bool {
+        let position = |step| match step {
+            Self::Merge => (Self::HandOver, 1),
+            Self::MergeBack => (Self::Revert, 1),
+            step => (step, 0),
+        };
+        position(self) < position(other)
     }
 
     /// Whether the writers wait for the rounds of this step.
@@ -83,6 +100,8 @@ impl CutoverStep {
             Self::PartlyReverted => "partly reverted",
             Self::Revert => "revert",
             Self::SwitchBack => "move the writers back",
+            Self::Merge => "merge the pull requests",
+            Self::MergeBack => "merge the opposite pull requests",
         }
     }
 }
@@ -112,14 +131,23 @@ pub struct CutoverSettings {
     /// Whether the writers must still count as moved at the confirmation, because its requester has not ignored them.
     #[serde(default)]
     pub checks_writers: bool,
+    /// Whether Skein merges the approved pull requests itself.
+    #[serde(default)]
+    pub merges: bool,
+    /// Whether the writers are stopped only in the policy's time slot.
+    #[serde(default)]
+    pub has_slot: bool,
 }
 
 impl CutoverSettings {
     /// The settings of a policy with these rules.
     #[must_use]
     pub fn of(rules: &CutoverRules, approval: Approval) -> Self {
+        let of_policy = if approval.required { approval.count } else { 0 };
+        // Skein neither merges code nor begins by the clock without a person's approval.
+        let least = u8::from(rules.merge || rules.slot.is_some());
         Self {
-            approvals: if approval.required { approval.count } else { 0 },
+            approvals: of_policy.max(least),
             not_by_requester: approval.not_by_submitter,
             has_command: rules.stop == StopWriters::Command,
             rename: rules.rename,
@@ -128,6 +156,8 @@ impl CutoverSettings {
             probation_millis: rules.probation.millis(),
             accepted_window: None,
             checks_writers: true,
+            merges: rules.merge,
+            has_slot: rules.slot.is_some(),
         }
     }
 
@@ -144,7 +174,8 @@ impl CutoverSettings {
 pub enum CutoverDecision {
     /// The cut-over may begin.
     Approve,
-    /// The writers are stopped. In a step in which the command fails: they were started by hand.
+    /// The writers are stopped. In a step in which the command fails: they were started by hand. In a merge: the right code is in
+    /// place.
     Confirm,
     /// Give it up.
     Abort,
@@ -175,10 +206,16 @@ pub struct Cutover {
     pub stopped_at: Option<u64>,
     /// The rounds of all its tables when the present step began.
     pub rounds: u64,
-    /// Why it was given up, why it went back to the last round, or why its command fails.
+    /// Why it was given up, why it went back to an earlier step, or why its present step does not end.
     pub problem: Option<Problem>,
     /// While it is reverted: the tables that go back together. Some may be those of other cut-overs.
     pub reverting: BTreeSet<MigrationId>,
+    /// The pull requests that its approvals cover, by repository.
+    #[serde(default)]
+    pub commits: BTreeMap<String, ReviewedCommit>,
+    /// Whether it has a slot and a person aborted it. The fleet then requests no other.
+    #[serde(default)]
+    pub is_declined: bool,
 }
 
 impl Cutover {
@@ -217,6 +254,8 @@ impl Cutover {
             rounds: 0,
             problem: None,
             reverting: BTreeSet::new(),
+            commits: BTreeMap::new(),
+            is_declined: false,
         }
     }
 
@@ -233,6 +272,30 @@ impl Cutover {
             return None;
         }
         Some(if self.step.is_end() { self.since() } else { now }.saturating_sub(self.stopped_at?))
+    }
+
+    /// The recorded problem, if it keeps the present step from ending. In other steps it only explains the past.
+    #[must_use]
+    pub fn stalling_problem(&self) -> Option<&Problem> {
+        use CutoverStep as S;
+        match self.step {
+            S::Verify | S::Stop | S::Merge | S::Switch | S::Resume | S::MergeBack | S::SwitchBack => {
+                self.problem.as_ref()
+            }
+            _ => None,
+        }
+    }
+
+    /// The step that follows once tables and code are in place: after a hand-over, or after a revert.
+    #[must_use]
+    pub fn after_merges(&self) -> CutoverStep {
+        if !self.settings.has_command {
+            CutoverStep::Done
+        } else if self.step.is_reverting() {
+            CutoverStep::SwitchBack
+        } else {
+            CutoverStep::Switch
+        }
     }
 
     /// The step that gives it up.

@@ -27,6 +27,7 @@ pub mod policies;
 pub mod proposals;
 mod protected;
 pub mod protection;
+pub mod repositories;
 pub mod state;
 pub mod usage;
 pub mod views;

@@ -51,6 +51,12 @@ impl Secrets {
         Self(all)
     }
 
+    /// Whether `text` contains one of them.
+    #[must_use]
+    pub fn are_in(&self, text: &str) -> bool {
+        self.0.iter().any(|secret| text.contains(secret.as_str()))
+    }
+
     /// The text without them.
     #[must_use]
     pub fn hide(&self, text: &str) -> String {

@@ -9,11 +9,12 @@ use crate::{Policy, is_within};
 /// The keys that cannot weaken a guard. A change of any other key needs an approval.
 ///
 /// The ledger's state depends on this list, so it may change only with the stored format.
-pub const EXEMPT_KEYS: [&str; 11] = [
+pub const EXEMPT_KEYS: [&str; 12] = [
     "metadata.description",
     "metadata.labels",
     "spec.follow.every",
     "spec.follow.rescan",
+    "spec.repositories.every",
     "spec.run.after",
     "spec.run.attempts",
     "spec.run.maxParallel",

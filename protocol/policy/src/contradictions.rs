@@ -13,6 +13,8 @@ use super::clean::{CleanRule, KeepOne};
 use super::criteria::BatchComparison;
 use super::document::{Policy, Strategy};
 use super::error::Path;
+use super::follow::repositories::MAX_REPOSITORIES;
+use super::follow::slot::MAX_LENGTH;
 use super::rules::{CharRule, IfExists, ListedRule, RenameColumn, SchemaRules};
 use super::target::{IfTableExists, PartitionBy, Partitioning};
 
@@ -39,6 +41,7 @@ pub(super) fn find(policy: &Policy) -> Vec<Finding> {
     finder.approval();
     finder.witness();
     finder.cutover();
+    finder.repositories();
     finder.merges_and_changes();
     finder.examples();
     for (at, schema) in policy.spec.schemas() {
@@ -415,6 +418,7 @@ impl Finder<'_> {
             (spec.follow.is_some(), "spec.follow", publishes),
             (spec.verify.is_some(), "spec.verify", publishes),
             (spec.cutover.is_some(), "spec.cutover", publishes),
+            (spec.repositories.is_some(), "spec.repositories", publishes),
             (spec.target.if_exists.is_some(), "spec.target.ifExists", "`strategy: compare` changes no table"),
             (
                 !spec.run.after.is_empty(),
@@ -456,6 +460,28 @@ impl Finder<'_> {
             let message =
                 format!("the timeout of {} leaves no room for the quiet time of {}", rules.timeout, rules.quiet);
             self.say(Path::of("spec.cutover"), message, Some("make `timeout` longer than `quiet`"));
+        }
+        if rules.merge && self.policy.spec.repositories.is_none() {
+            let message = "the policy names no repository, so there is nothing to merge";
+            self.say(Path::of("spec.cutover.merge"), message, Some("add spec.repositories, or leave `merge` out"));
+        }
+        if rules.slot.as_ref().is_some_and(|slot| slot.length > MAX_LENGTH) {
+            let message = "a slot longer than 24h would overlap the next day's";
+            self.say(Path::of("spec.cutover.slot.length"), message, Some("name more `days` instead"));
+        }
+    }
+
+    fn repositories(&mut self) {
+        let Some(repositories) = &self.policy.spec.repositories else { return };
+        let at = Path::of("spec.repositories.include");
+        // Forges ignore the case of a name.
+        for index in repeated(repositories.include.iter().map(|repository| repository.name.as_str())) {
+            let message = format!("repository {} is named twice", repositories.include[index].name);
+            self.say(at.item(index).key("name"), message, Some("a policy follows one branch of each repository"));
+        }
+        if repositories.include.len() > MAX_REPOSITORIES {
+            let message = format!("a policy may name at most {MAX_REPOSITORIES} repositories");
+            self.say(at, message, Some("leave out those that use none of its tables, or split the policy"));
         }
     }
 

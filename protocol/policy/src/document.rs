@@ -54,6 +54,16 @@ impl Policy {
     }
 }
 
+/// The value at a JSON pointer in a stored policy. Lists ask this for each table, so a document without the key is not parsed.
+pub(crate) fn stored_part<T: serde::de::DeserializeOwned>(document: &str, pointer: &str) -> Option<T> {
+    let (_, key) = pointer.rsplit_once('/')?;
+    if !document.contains(&format!("\"{key}\":")) {
+        return None;
+    }
+    let policy: serde_json::Value = serde_json::from_str(document).ok()?;
+    T::deserialize(policy.pointer(pointer)?).ok()
+}
+
 choice! {
     /** Version of the document's form. */
     ApiVersion {
@@ -140,6 +150,8 @@ section! {
         follow: Option<Follow> = optional(),
         /// Verifies each published table on a schedule, until its cut-over.
         verify: Option<super::Verify> = optional(),
+        /// The repositories of the jobs that use the tables. A change of this section does not copy any table again.
+        repositories: Option<super::Repositories> = optional(),
         /// Settings of the cut-over, which moves the writing jobs to the new tables. It needs the same approvals as a plan.
         cutover: Option<super::CutoverRules> = optional(),
         /// The agent's permission to act without a person.

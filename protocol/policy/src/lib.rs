@@ -41,6 +41,10 @@ pub use draft::{ChangedPolicy, EditScope, MergedEdit, PolicyChange, PolicyEdit, 
 pub use draft::{WrittenChange, written_changes};
 pub use error::{PolicyCode, PolicyError};
 pub use follow::finish::{CutoverRules, ReadinessKey, StopWriters, Verify};
+pub use follow::repositories::{
+    JobEngine, MAX_REPOSITORIES, PolicyRepository, Repositories, VerifyEdits, repositories_of_document,
+};
+pub use follow::slot::{Slot, TimeOfDay, Weekday, slot_of_document};
 pub use follow::{Follow, NewColumns, Recreated};
 pub use quantity::{
     DataSize, FileSize, MAX_FILE_BYTES, MemorySize, Percent, RangeSize, TimeLimit, bytes_of, duration_of, seconds_of,

@@ -97,6 +97,7 @@ fn general(mut policy: Policy) -> Policy {
     (spec.source.include, spec.source.exclude) = (Vec::new(), Vec::new());
     (spec.source.read, spec.source.matching, spec.agent) = (Vec::new(), None, None);
     spec.spark = None;
+    spec.repositories = None;
     spec.accept = Vec::new();
     spec.approval.max_removed_percent = None;
     spec.target.name = NameTemplate::default();

@@ -185,14 +185,11 @@ impl Source {
     }
 }
 
-/// The window of a stored policy. Lists ask this for each table, so a document without the key is not parsed.
+/// The window of a stored policy.
 #[must_use]
 pub fn window_of_document(document: &str) -> Option<String> {
-    if !document.contains("\"partitions\":") {
-        return None;
-    }
-    let policy: serde_json::Value = serde_json::from_str(document).ok()?;
-    Some(policy.pointer("/spec/source/partitions")?.as_str()?.trim().to_owned())
+    let window: String = crate::document::stored_part(document, "/spec/source/partitions")?;
+    Some(window.trim().to_owned())
 }
 
 impl Decode for Glob {

@@ -12,7 +12,7 @@ use clap::Args;
 use super::log::{Log, Shown};
 use super::{Summary, again};
 use crate::plan::{Without, versions};
-use crate::{Disks, Outcome, defect, elastic, fleet, hosts, ledgers, run};
+use crate::{Disks, Outcome, defect, elastic, fleet, hosts, ledgers, repositories, run};
 
 /// Which seed, and what of it is shown.
 #[derive(Debug, Args)]
@@ -67,6 +67,7 @@ pub fn main(arguments: Arguments) -> Result<ExitCode> {
     let without = Without(without.iter().copied().collect::<BTreeSet<u32>>());
     let disks = if arguments.lying_disks { Disks::Lying } else { Disks::Honest };
     let outcome = match *seed {
+        repositories::FIRST_SEED.. => repositories::run(*seed),
         hosts::FIRST_SEED..versions::FIRST_SEED => hosts::run(*seed),
         ledgers::FIRST_SEED..hosts::FIRST_SEED => ledgers::run(*seed),
         seed if elastic::SEEDS.contains(&seed) => elastic::run(seed),

@@ -14,7 +14,7 @@ use clap::Args;
 use super::child::Running;
 use super::{Summary, again};
 use crate::plan::{compared, live, lives, small, spark, versions};
-use crate::{elastic, hosts, kinds, ledgers, marks};
+use crate::{elastic, hosts, kinds, ledgers, marks, repositories};
 
 /// One seed in so many is run twice, unless it is said otherwise.
 const TWICE_EACH: u64 = 100;
@@ -168,6 +168,7 @@ fn counted<'a>(
 /// Prints what came of it all; the exit code.
 fn told(summaries: &[&Summary], twice: usize, different: &[u64], demand: Option<u64>) -> ExitCode {
     let (wanted_faults, wanted_marks): (&[&str], &[&str]) = match summaries.first().map_or(0, |summary| summary.seed) {
+        repositories::FIRST_SEED.. => (&repositories::FAULTS, &repositories::SITUATIONS),
         versions::FIRST_SEED.. => (&versions::FAULTS, &versions::SITUATIONS),
         hosts::FIRST_SEED.. => (&hosts::FAULTS, &hosts::SITUATIONS),
         ledgers::FIRST_SEED.. => (&ledgers::FAULTS, &ledgers::SITUATIONS),

@@ -29,6 +29,7 @@ pub fn main(arguments: &Arguments) -> Result<ExitCode> {
     let seed = arguments.seed;
     if crate::elastic::SEEDS.contains(&seed)
         || (crate::ledgers::FIRST_SEED..crate::plan::versions::FIRST_SEED).contains(&seed)
+        || seed >= crate::repositories::FIRST_SEED
     {
         bail!("seed {seed} draws its faults on the way; read it with `replay {seed} --log info`");
     }

@@ -26,23 +26,23 @@ const TABLES_PER_POLICY: usize = 3;
 /// One seed in so many runs over QUIC.
 const QUIC_EACH: u64 = 5;
 
-pub(super) struct Course {
-    pub(super) seed: u64,
-    pub(super) fleet: Fleet,
-    pub(super) world: World,
-    pub(super) tape: Tape,
-    pub(super) draw: Draw,
+pub(crate) struct Course {
+    pub(crate) seed: u64,
+    pub(crate) fleet: Fleet,
+    pub(crate) world: World,
+    pub(crate) tape: Tape,
+    pub(crate) draw: Draw,
     pub(super) requests: TokenRequests,
     pub(super) voters: usize,
     /// Each has the same name in the source and in the lake.
-    pub(super) tables: Vec<TableName>,
+    pub(crate) tables: Vec<TableName>,
     /// One line for each fault so far.
-    pub(super) episodes: Vec<String>,
+    pub(crate) episodes: Vec<String>,
     last_row: u64,
 }
 
 impl Course {
-    pub(super) fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         let mut draw = Draw::new(seed);
         let world = World::new(seed);
         world.take_up_to(Duration::from_millis(draw.one_of(&[20, 100, 200])));
@@ -68,7 +68,7 @@ impl Course {
         Self { seed, fleet, world, tape, draw, requests, voters, tables: Vec::new(), episodes: Vec::new(), last_row: 0 }
     }
 
-    pub(super) fn node(&self, machine: usize) -> Result<&NodeHandle, String> {
+    pub(crate) fn node(&self, machine: usize) -> Result<&NodeHandle, String> {
         let node = self.fleet.machines[machine].node().ok_or_else(|| format!("machine {machine} has no node"))?;
         Ok(node.as_ref())
     }
@@ -92,7 +92,7 @@ impl Course {
     }
 
     /// Lets a random time pass.
-    pub(super) fn wait_between(&mut self, least_millis: u64, most_millis: u64) {
+    pub(crate) fn wait_between(&mut self, least_millis: u64, most_millis: u64) {
         let until = self.fleet.now + self.draw.millis(least_millis, most_millis);
         while self.fleet.now < until {
             self.step();
@@ -100,7 +100,7 @@ impl Course {
     }
 
     /// Repeats an attempt until it succeeds. Otherwise the seed fails with the name of the check and the last error.
-    pub(super) fn until<T>(
+    pub(crate) fn until<T>(
         &mut self,
         check: &str,
         mut attempt: impl FnMut(&mut Self) -> Result<T, String>,
@@ -116,7 +116,7 @@ impl Course {
     }
 
     /// Makes one call, and waits for its response.
-    pub(super) fn ask(&mut self, machine: usize, call: Call) -> Result<Value, String> {
+    pub(crate) fn ask(&mut self, machine: usize, call: Call) -> Result<Value, String> {
         let what = format!("{} on machine {machine}", call.path);
         let underway = client::call(&self.fleet.machines[machine], call).ok_or_else(|| format!("{what}: no node"))?;
         let deadline = self.fleet.now + DEADLINE;
@@ -132,7 +132,7 @@ impl Course {
     }
 
     /// Starts a machine with an empty folder, and waits until its node is an active member.
-    pub(super) fn join(&mut self, machine: usize, member: usize) -> Result<(), String> {
+    pub(crate) fn join(&mut self, machine: usize, member: usize) -> Result<(), String> {
         let call = Call::post("/v1/fleet/tokens", json!({ "validSeconds": 3600 }).to_string());
         let answer = self.until("nodes-can-join", |course| course.ask(member, call.clone()))?;
         let token = answer["token"].as_str().ok_or("nodes-can-join: a response without a token")?;
@@ -153,6 +153,12 @@ impl Course {
 
     /// Adds a database, and applies a policy that follows its tables.
     pub(super) fn add_policy(&mut self, machine: usize) -> Result<(), String> {
+        let policy = self.add_database();
+        self.apply(machine, &policy)
+    }
+
+    /// Adds a database, and returns a policy that follows its tables.
+    pub(crate) fn add_database(&mut self) -> Value {
         let name = format!("db{}", self.tables.len() / TABLES_PER_POLICY);
         for number in 0..TABLES_PER_POLICY {
             let table = TableName::new(name.clone(), format!("t{number}"));
@@ -161,7 +167,7 @@ impl Course {
             self.world.expect(&table, &table, Recipe::default());
             self.tables.push(table);
         }
-        let policy = json!({
+        json!({
             "apiVersion": "skein/v1",
             "kind": "MigrationPolicy",
             "metadata": { "name": name, "owner": "team" },
@@ -171,12 +177,15 @@ impl Course {
                 "approval": { "required": false },
                 "follow": { "every": "2s", "settle": "1s" },
             },
-        });
+        })
+    }
+
+    pub(crate) fn apply(&mut self, machine: usize, policy: &Value) -> Result<(), String> {
         let call = Call::post("/v1/policies", policy.to_string());
         self.until("liveness", |course| course.ask(machine, call.clone())).map(drop)
     }
 
-    pub(super) fn grow_sources(&mut self) {
+    pub(crate) fn grow_sources(&mut self) {
         for table in self.tables.clone() {
             let file = self.new_file();
             let change = if self.draw.chance(70) { Change::AddPartition(file) } else { Change::Append(file) };
@@ -185,7 +194,7 @@ impl Course {
     }
 
     /// Readers see all rows of every source.
-    pub(super) fn are_tables_in_sync(&mut self) -> Result<(), String> {
+    pub(crate) fn are_tables_in_sync(&mut self) -> Result<(), String> {
         self.tables.iter().try_for_each(|table| {
             let is_equal = self.world.visible(table) == Some(self.world.source(table));
             ensure(is_equal, || format!("{table} differs from its source"))
@@ -206,7 +215,7 @@ impl Course {
     }
 
     /// Waits until nothing is left of a fault, and checks that no acknowledged request was lost.
-    pub(super) fn settle(&mut self) -> Result<(), String> {
+    pub(crate) fn settle(&mut self) -> Result<(), String> {
         self.until("liveness", Self::are_tables_in_sync)?;
         let machines = self.fleet.machines.len();
         self.until("the-fleet-becomes-healthy", |course| {
@@ -238,6 +247,6 @@ impl Course {
     }
 }
 
-pub(super) fn ensure(holds: bool, why: impl FnOnce() -> String) -> Result<(), String> {
+pub(crate) fn ensure(holds: bool, why: impl FnOnce() -> String) -> Result<(), String> {
     if holds { Ok(()) } else { Err(why()) }
 }

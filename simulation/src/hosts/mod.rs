@@ -9,7 +9,7 @@ mod requests;
 
 use crate::run::{Outcome, Summary, total};
 use crate::shim;
-use course::Course;
+pub(crate) use course::{Course, ensure};
 
 /// Seeds from this one on have hosts that are not alike.
 pub(crate) const FIRST_SEED: u64 = 9_000_000_000;
@@ -38,7 +38,14 @@ pub(crate) fn run(seed: u64) -> Outcome {
     shim::inside(seed, move || {
         let mut course = Course::new(seed);
         let ended = course.run();
-        let Course { fleet, world, tape, tables, episodes, .. } = &course;
+        course.outcome(ended)
+    })
+}
+
+impl Course {
+    /// Judges a seed that has ended.
+    pub(crate) fn outcome(&self, ended: Result<(), String>) -> Outcome {
+        let Self { seed, fleet, world, tape, tables, episodes, .. } = self;
         let mut failures: Vec<String> = world.violations().iter().map(|one| format!("world: {one}")).collect();
         failures.extend(tape.contradictions());
         failures.extend(tape.violations());
@@ -49,7 +56,7 @@ pub(crate) fn run(seed: u64) -> Outcome {
         }
         let (frames, entries) = tape.counts();
         let summary = Summary {
-            seed,
+            seed: *seed,
             hash: tape.hash().to_string(),
             millis: u64::try_from(fleet.now.as_millis()).unwrap_or(u64::MAX),
             cpu_millis: 0,
@@ -63,5 +70,5 @@ pub(crate) fn run(seed: u64) -> Outcome {
             failures,
         };
         Outcome { summary, faults: (0..).zip(episodes.iter().cloned()).collect(), lines: tape.lines() }
-    })
+    }
 }

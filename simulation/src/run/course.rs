@@ -223,7 +223,8 @@ impl Course {
         else {
             return false;
         };
-        let table = node.read(|state| state.followed().find(|table| state.allows_cutover(table).is_ok()).cloned());
+        let table =
+            node.read(|state| state.followed_tables().find(|table| state.allows_cutover(table).is_ok()).cloned());
         let Some(table) = table.filter(|table| self.world.rot(&table.target)) else { return false };
         let is_asked = self.people.ask(&self.fleet, machine, now, lifecycle::cut_over(&table), &mut self.outside);
         self.damaged = Some(table);

@@ -37,15 +37,36 @@ def program() -> Path:
     return prefix / "bin/gitea"
 
 
-def as_gitlab(pull: dict[str, Any]) -> dict[str, Any]:
+def read(path: str, headers: dict[str, str]) -> Any:
+    connection = HTTPConnection("127.0.0.1", PORT)
+    connection.request("GET", f"/api/v1/repos/{path}", headers=headers)
+    return json.load(connection.getresponse())
+
+
+def readiness(pull: dict[str, Any], headers: dict[str, str]) -> str:
+    """GitHub's `mergeable_state`. A conflict and a test that still runs look alike in Gitea, and both are `unknown` here."""
+    name = pull["base"]["repo"]["full_name"]
+    if not pull["mergeable"]:
+        return "unknown"
+    if read(f"{name}/branches/{pull['base']['ref']}", headers)["required_approvals"]:
+        return "blocked"
+    checks = read(f"{name}/commits/{pull['head']['sha']}/status", headers)
+    return "unstable" if checks["total_count"] and checks["state"] != "success" else "clean"
+
+
+def as_gitlab(pull: dict[str, Any], ready: str) -> dict[str, Any]:
     state = "merged" if pull["merged"] else {"open": "opened"}.get(pull["state"], "closed")
     return {"iid": pull["number"], "web_url": pull["html_url"], "description": pull["body"], "state": state,
-            "title": re.sub("^WIP:", "Draft:", pull["title"]), "source_project_id": 1, "target_project_id": 1}
+            "title": re.sub("^WIP:", "Draft:", pull["title"]), "source_project_id": 1, "target_project_id": 1,
+            "target_branch": pull["base"]["ref"], "sha": pull["head"]["sha"], "merge_commit_sha": pull["merge_commit_sha"],
+            "detailed_merge_status": {"unknown": "checking", "blocked": "not_approved"}.get(ready, "mergeable"),
+            "head_pipeline": {"status": "failed"} if ready == "unstable" else None}
 
 
-def as_github(pull: dict[str, Any]) -> dict[str, Any]:
+def as_github(pull: dict[str, Any], ready: str) -> dict[str, Any]:
     title = pull["title"].removeprefix("WIP: ")
-    return {**pull, "title": title, "node_id": json.dumps([pull["base"]["repo"]["full_name"], pull["number"], title])}
+    return {**pull, "title": title, "node_id": json.dumps([pull["base"]["repo"]["full_name"], pull["number"], title]),
+            "mergeable": pull["mergeable"] or None, "mergeable_state": ready}
 
 
 class Front(BaseHTTPRequestHandler):
@@ -71,21 +92,30 @@ class Front(BaseHTTPRequestHandler):
             body = json.dumps({"title": f"WIP: {title}" if mutation == "convertPullRequestToDraft" else title}).encode()
         elif method == "POST" and url.path.startswith("/api/v3/") and sent.get("draft"):
             body = json.dumps({**sent, "title": f"WIP: {sent['title']}"}).encode()
-        gitlab = re.fullmatch(r"/api/v4/projects/([^/]+)/merge_requests(/\d+)?", url.path)
+        gitlab = re.fullmatch(r"/api/v4/projects/([^/]+)(.*)", url.path)
         if gitlab:
+            path = f"/api/v1/repos/{unquote(gitlab[1])}{gitlab[2].replace('merge_requests', 'pulls')}?state=all"
+        if method == "PUT" and url.path.endswith("/merge"):
+            # A token that may pass the branch's protection does so without being asked, as an administrator's does on GitHub.
+            style = sent.get("merge_method", "squash" if sent.get("squash") else "merge")
+            method, body = "POST", json.dumps({"Do": style, "head_commit_id": sent["sha"], "force_merge": True}).encode()
+        elif gitlab:
             names = {"source_branch": "head", "target_branch": "base", "title": "title", "description": "body"}
             body = json.dumps({names[key]: re.sub("^Draft:", "WIP:", value) for key, value in sent.items()}).encode()
-            path, method = f"/api/v1/repos/{unquote(gitlab[1])}/pulls{gitlab[2] or ''}?state=all", {"PUT": "PATCH", "PATCH": "PUT"}.get(method, method)
+            method = {"PUT": "PATCH", "PATCH": "PUT"}.get(method, method)
         connection = HTTPConnection("127.0.0.1", PORT)
         connection.request(method, path.replace("/api/v3/", "/api/v1/"), body, headers)
         response = connection.getresponse()
         content = response.read()
         if mutation and response.status < 300:
             content = json.dumps({"data": {mutation: {"pullRequest": {"isDraft": json.loads(content)["draft"]}}}}).encode()
-        elif url.path.startswith("/api/") and response.status < 300:
+        elif re.fullmatch(r"/api/.*/(pulls|merge_requests)(/\d+)?", url.path) and response.status < 300:
             found, shape = json.loads(content), as_gitlab if gitlab else as_github
             branch = query.get("source_branch") or query.get("head", "").removeprefix("team:")
-            content = json.dumps([shape(one) for one in found if one["head"]["label"] == branch] if method == "GET" else shape(found)).encode()
+            if isinstance(found, list):
+                content = json.dumps([shape(one, "unknown") for one in found if one["head"]["label"] == branch]).encode()
+            else:
+                content = json.dumps(shape(found, readiness(found, headers))).encode()
         self.send_response(response.status)
         for name in ("content-type", "content-encoding", "www-authenticate"):
             if value := response.getheader(name):

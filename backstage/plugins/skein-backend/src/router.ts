@@ -49,6 +49,8 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
     slow: true,
   },
   { method: 'get', path: /^\/(policies(\/[\w-]+)?|proposals(\/\d+)?)$/, permission: skeinReadPermission, slow: true },
+  { method: 'get', path: /^\/policies\/[\w-]+\/repositories$/, permission: skeinReadPermission },
+  { method: 'post', path: /^\/policies\/[\w-]+\/answers$/, permission: skeinOperatePermission },
   { method: 'post', path: /^\/policies\/[\w-]+\/accept$/, permission: skeinApplyPermission, slow: true },
   { method: 'post', path: /^\/proposals(\/\d+\/(accept|dismiss))?$/, permission: skeinApplyPermission, slow: true },
 ];

@@ -26,6 +26,7 @@ export type Page<T> = { items: T[]; total: number; next: string | null };
 export type PlanOutline = Pick<Plan, 'target' | 'strategy' | 'rules' | 'notes' | 'script' | 'undo'> & {
   source: Pick<PlanSource, 'dataset' | 'columns'>;
   diff?: PlanDiff | null;
+  downstream?: string[];
 };
 
 /** What the backend plugin makes of Skein's stream of plans. The lists are cut; the totals are complete. */

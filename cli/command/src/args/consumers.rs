@@ -79,7 +79,9 @@ pub(crate) enum ConsumersCommand {
     },
     /// Print the old and new names, columns and partitions as JSON, for --mapping.
     Mapping(TablesArgs),
-    /// Show the last scan of each repository.
+    /// Answer a question of the inbox about the code of a repository that the fleet follows.
+    Answer(AnswerArgs),
+    /// Show the last scan of each repository, and the state of those that the fleet follows.
     List {
         /// The policy.
         #[arg(long)]
@@ -88,6 +90,23 @@ pub(crate) enum ConsumersCommand {
         #[arg(long, value_name = "NAME")]
         forget: Option<String>,
     },
+}
+
+/// The answer to a question about code.
+#[derive(Debug, Args)]
+pub(crate) struct AnswerArgs {
+    /// The repository, as the policy names it.
+    pub(crate) repository: String,
+    /// The question's id.
+    pub(crate) question: String,
+    /// The number of the choice, from 1. It can be left out if there is only one.
+    pub(crate) choice: Option<usize>,
+    /// The policy.
+    #[arg(long)]
+    pub(crate) policy: String,
+    /// Why, for the audit log.
+    #[arg(long, default_value = "", hide_default_value = true)]
+    pub(crate) reason: String,
 }
 
 /// Which code to read.

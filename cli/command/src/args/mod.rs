@@ -27,7 +27,7 @@ pub(crate) use audit::{AuditCommand, AuditFilterArgs};
 pub(crate) use choice::{ActionArgs, ApprovalArgs, Choice, InboxFilter, PolicyFilterArgs};
 pub(crate) use connections::ConnectionsArgs;
 pub(crate) use consumers::{
-    CodeArgs, CommitArgs, ConsumersCommand, EngineArgs, ForgeName, TablesArgs, UsageCommand, UsageFileArgs,
+    AnswerArgs, CodeArgs, CommitArgs, ConsumersCommand, EngineArgs, ForgeName, TablesArgs, UsageCommand, UsageFileArgs,
 };
 pub(crate) use data::{AnomaliesArgs, LineageArgs};
 pub(crate) use events::EventsArgs;

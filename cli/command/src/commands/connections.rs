@@ -50,6 +50,8 @@ fn show_check(client: &Client, name: &str, options: &CheckOptions) -> Result<Exi
     }
     if has_failed(&steps) {
         output::verdict(Tone::Bad, &format!("The check of the connection {name} failed."))?;
+    } else if steps.iter().all(|step| step.result == CheckResult::Skipped || step.step == "definition") {
+        output::verdict(Tone::Attention, &format!("The connection {name} was not tried."))?;
     } else if steps.iter().any(|step| step.result == CheckResult::Warning) {
         output::verdict(Tone::Attention, &format!("The connection {name} passed its check, with warnings."))?;
     } else {

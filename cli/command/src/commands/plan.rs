@@ -23,6 +23,7 @@ use crate::progress::Progress;
 /// The lines of a plan between its verdict and its next step.
 const PLAN_LINES: usize = 35;
 const READINESS_LINES: usize = 14;
+const DOWNSTREAM_LINES: usize = 6;
 
 /// The parts of a plan's answer that are not about tables to migrate.
 #[derive(Default)]
@@ -107,6 +108,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>) -> Result
             &|lines| output::by_cause_within(lines, "refused", refusals(&planned)),
             &|lines| output::by_cause_within(lines, "could not be compared with the source, and failed", failed()),
             &|lines| output::diff::within(lines, &diffs, PlanDiff::UNCHANGED),
+            &|lines| downstream(lines, planned.iter().filter_map(of_downstream)),
             &|_| lag(&behind) + &before_copy(&readiness, &totals) + &costs(&totals),
         ],
     ))?;
@@ -224,7 +226,21 @@ fn name(one: &PlannedDataset) -> String {
 pub(crate) fn table(planned: &[PlannedDataset]) -> String {
     let refused = output::section(&output::by_cause("refused", refusals(planned)));
     let sizes = if output::is_verbose() { sizes(planned) } else { String::new() };
-    refused + &output::diff::grouped(diffs(planned), PlanDiff::UNCHANGED) + &output::section(&sizes)
+    let downstream = output::section(&downstream(DOWNSTREAM_LINES, planned.iter().filter_map(of_downstream)));
+    refused + &output::diff::grouped(diffs(planned), PlanDiff::UNCHANGED) + &downstream + &output::section(&sizes)
+}
+
+fn of_downstream(one: &PlannedDataset) -> Option<(&TableName, &[TableName])> {
+    Some((&ready(one)?.source.dataset, &one.downstream))
+}
+
+/// A line for each table whose rules also change the tables that jobs compute from it.
+pub(crate) fn downstream<'a>(lines: usize, tables: impl Iterator<Item = (&'a TableName, &'a [TableName])>) -> String {
+    let line = |(table, others): (&TableName, &[TableName])| {
+        let others = output::some_of(others);
+        output::fitted(&format!("The rules of {table} also reach the tables that jobs compute from it: {others}\n"))
+    };
+    output::limited(lines, "tables", tables.filter(|(_, others)| !others.is_empty()).map(line))
 }
 
 fn diffs(planned: &[PlannedDataset]) -> Vec<DiffGroup> {
@@ -316,6 +332,9 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
     let mut line = |key: &str, value: &str| text += &output::field(key, 10, value);
     for note in &PlanDiff::further_notes(plan, output::is_verbose()) {
         line("note", note);
+    }
+    if !one.downstream.is_empty() {
+        line("downstream", &output::some_of(&one.downstream));
     }
     // The node may have hidden parts of the plan that its hash covers.
     line("plan", &one.hash.unwrap_or_else(|| plan.hash()).to_string());

@@ -69,6 +69,13 @@ pub(crate) fn checked(unit: &Unit<'_>, found: &Use<'_>, doubt: &Doubt) -> String
     mark_for(Mark::Checked, &unit.review.code, unit, &[(found, doubt)])
 }
 
+/// The mark that does for an open mention what the comment `skein:ignore` does. It lasts as long as the mention's line.
+pub(crate) fn dismissal(source: &Source<'_>, found: &Use<'_>) -> String {
+    let line = source.text[line_start(&source.text, found.range.start)..].lines().next().unwrap_or_default();
+    let code = format!("{} {} {line}", found.table.old.table, found.writes);
+    Mark::Checked.text(&format!("mention-{}", digest(&code).short()))
+}
+
 /// The mark for the doubts of `uses` that the same result answers, if they have any.
 pub(crate) fn verified(code: &str, unit: &Unit<'_>, uses: &[Use<'_>]) -> Option<String> {
     let mut doubts = Vec::new();

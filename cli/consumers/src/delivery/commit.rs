@@ -1,8 +1,15 @@
 //! How Skein's commits look, and how it tells them from those of people.
 
+use std::collections::BTreeSet;
+
+use itertools::Itertools;
+use skein_model::hash::Hash256;
+
 const DEFAULT_EMAIL: &str = "skein@skein.invalid";
 /// Names the policy and the commit's tree, so it no longer fits a commit that a person has amended.
 const TRAILER: &str = "Skein-Edits:";
+/// Precedes [`TRAILER`] in a commit with edits of a model or an agent, which Skein cannot make again.
+const MODEL_TRAILER: &str = "Skein-Model:";
 
 /// The author and committer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,22 +49,65 @@ pub struct CommitSettings {
     pub signs: bool,
 }
 
-pub(super) fn trailer(policy: &str, tree: &str) -> String {
+impl CommitSettings {
+    pub(super) fn title(&self) -> &str {
+        self.message.lines().next().unwrap_or_default()
+    }
+
+    /// The message with its trailers. `rules` is the digest of the rules for which the edits were made.
+    pub(super) fn full_message(&self, tree: &str, rules: &str, by_model: &ModelFiles) -> String {
+        let mut message = format!("{}\n\n", self.message.trim());
+        if !by_model.is_empty() {
+            message += &format!("{MODEL_TRAILER} {rules} {}\n", by_model.0.iter().join(" "));
+        }
+        message + &trailer(&self.policy, tree)
+    }
+}
+
+fn trailer(policy: &str, tree: &str) -> String {
     format!("{TRAILER} {policy} {tree}")
 }
 
-/// A commit without its parents, times and trailer. Two that are equal need no push.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct OwnCommit<'a> {
-    tree: &'a str,
-    author: &'a str,
-    message: &'a str,
-    is_signed: bool,
+/// The files that a model or an agent has edited. They are kept as digests, since a path may have any character.
+#[derive(Debug, Clone, Default)]
+pub(super) struct ModelFiles(BTreeSet<String>);
+
+impl ModelFiles {
+    pub(super) fn insert(&mut self, file: &str) {
+        self.0.insert(Hash256::of(file.as_bytes()).short());
+    }
+
+    pub(super) fn contains(&self, file: &str) -> bool {
+        self.0.contains(&Hash256::of(file.as_bytes()).short())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
 }
 
-impl<'a> OwnCommit<'a> {
+/// A commit that Skein has made.
+#[derive(Debug)]
+pub(super) struct OwnCommit {
+    author: String,
+    message: String,
+    is_signed: bool,
+    /// The digest of the rules for which a model's edits were made; empty without such edits.
+    pub(super) rules: String,
+    pub(super) by_model: ModelFiles,
+}
+
+impl OwnCommit {
+    /// Whether it has the form that push rules may demand.
+    pub(super) fn follows(&self, settings: &CommitSettings) -> bool {
+        let Author { name, email } = &settings.author;
+        self.author == format!("{name} <{email}")
+            && self.message == settings.message.trim()
+            && self.is_signed == settings.signs
+    }
+
     /// Reads the output of `git cat-file commit`; `None` unless Skein made it for this policy.
-    pub(super) fn read(object: &'a str, policy: &str) -> Option<Self> {
+    pub(super) fn read(object: &str, policy: &str) -> Option<Self> {
         let (headers, message) = object.trim_end().split_once("\n\n")?;
         let header = |name: &str| headers.lines().find_map(|line| line.strip_prefix(name));
         let tree = header("tree ")?;
@@ -69,7 +119,15 @@ impl<'a> OwnCommit<'a> {
             None if author.ends_with(DEFAULT_EMAIL) && message == default_message(policy) => message,
             None => return None,
         };
-        (author == committer).then_some(Self { tree, author, message, is_signed: header("gpgsig").is_some() })
+        let (message, of_model) = message.rsplit_once(&format!("\n\n{MODEL_TRAILER}")).unwrap_or((message, ""));
+        let mut digests = of_model.split_whitespace().map(str::to_owned);
+        (author == committer).then(|| Self {
+            author: author.to_owned(),
+            message: message.to_owned(),
+            is_signed: header("gpgsig").is_some(),
+            rules: digests.next().unwrap_or_default(),
+            by_model: ModelFiles(digests.collect()),
+        })
     }
 }
 

@@ -9,22 +9,36 @@ use anyhow::{Context, Result, bail};
 use super::Author;
 use crate::Files;
 
+#[derive(Clone)]
 pub(super) struct Git {
     pub(super) folder: PathBuf,
     /// Settings that outrank the user's.
     pub(super) settings: Vec<(String, String)>,
     pub(super) author: Author,
+    /// Whether the configuration of the user and of the system is ignored.
+    pub(super) is_isolated: bool,
 }
 
 impl Git {
     /// With the user's own settings.
     pub(super) fn at(folder: &Path) -> Self {
-        Self { folder: folder.to_owned(), settings: Vec::new(), author: Author::default() }
+        Self { folder: folder.to_owned(), settings: Vec::new(), author: Author::default(), is_isolated: false }
     }
 
     pub(super) fn command(&self, arguments: &[&str]) -> Command {
-        let mut git = Command::new("git");
+        self.configured(Command::new("git"), arguments)
+    }
+
+    /// Completes a command that is git, or that passes its arguments on to git.
+    pub(super) fn configured(&self, mut git: Command, arguments: &[&str]) -> Command {
         git.args(arguments).current_dir(&self.folder).stdin(Stdio::null());
+        if self.is_isolated {
+            for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"GIT_")) {
+                git.env_remove(name);
+            }
+            git.envs([("HOME", "/dev/null"), ("XDG_CONFIG_HOME", "/dev/null")]);
+            git.envs([("GIT_CONFIG_NOSYSTEM", "1"), ("GIT_ATTR_NOSYSTEM", "1"), ("GIT_ALLOW_PROTOCOL", "https:http")]);
+        }
         // In a hook, these would lead to the user's own repository.
         for variable in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", super::TOKEN_VARIABLE] {
             git.env_remove(variable);

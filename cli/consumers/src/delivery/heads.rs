@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use itertools::Itertools;
-use skein_ledger::consumers::{MAX_TEXT_CHARS, ScannedCommit};
-use skein_protocol::consumers::BranchHead;
+use skein_ledger::consumers::{MAX_TEXT_CHARS, ScannedCommit, name_of_remote};
+use skein_protocol::consumers::{BranchHead, Mapping};
 
 use super::git::Git;
 use crate::Files;
@@ -28,6 +28,20 @@ fn plain_remote(url: &str) -> Option<String> {
 }
 
 impl Files {
+    /// The same files, with the answers that the inbox has for their remote.
+    #[must_use]
+    pub fn with_answers_in(self, mapping: &Mapping) -> Self {
+        if mapping.answers.is_empty() {
+            return self;
+        }
+        // A checkout that git cannot read has no known remote, and its questions stay open.
+        let remote = self.commit().ok().flatten().and_then(|commit| commit.remote);
+        match remote.and_then(|remote| mapping.answers.get(&name_of_remote(&remote))) {
+            Some(answers) => self.with_answers(answers),
+            None => self,
+        }
+    }
+
     /// The commit that is checked out. `None` if the first path is in no checkout.
     ///
     /// # Errors

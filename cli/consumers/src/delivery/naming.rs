@@ -1,18 +1,8 @@
 //! The name under which the node records a repository, whichever command has scanned it.
 
 use itertools::Itertools;
+pub(super) use skein_ledger::consumers::name_of_remote;
 use skein_ledger::consumers::{RepositoryScan, ScannedCommit, ScannedRepository, UseStanding};
-
-/// A remote's host and path, which are the same over HTTPS and SSH. A port stays unless it is the usual one.
-pub(super) fn name_of_remote(url: &str) -> String {
-    let web = pattern!(r"^(?:https?|ssh)://(?:[^/@]*@)?([^/]+?)(?::(?:22|80|443))?/(.*)$");
-    // Another user's paths begin in that user's home.
-    let scp = pattern!(r"^(?:git@)?([^/:]+):/?([^/].*)$");
-    match web.captures(url).or_else(|| scp.captures(url)) {
-        Some(parts) => format!("{}/{}", parts[1].to_lowercase(), parts[2].trim_matches('/').trim_end_matches(".git")),
-        None => url.trim_start_matches("file://").to_owned(),
-    }
-}
 
 fn remote_of(commit: &ScannedCommit) -> Option<String> {
     commit.remote.as_deref().map(name_of_remote)

@@ -12,7 +12,7 @@ use super::files::Language;
 use super::runner::Runner;
 use super::settings::is_name_char;
 use super::source::Source;
-use super::stated::{ENGINES, Line};
+use super::stated::{ANSWER, ENGINES, Line, Stated};
 use crate::Options;
 use crate::code::range_in;
 use crate::edit::COMMENT;
@@ -29,7 +29,25 @@ pub struct Question {
     pub line: String,
     /// The possible answers.
     pub answers: &'static str,
+    /// The answers that the inbox offers.
+    #[serde(skip)]
+    pub(crate) choices: &'static [Choice],
 }
+
+/// An answer to a [`Question`].
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Choice {
+    pub(crate) label: &'static str,
+    /// Replaces the word in capitals.
+    pub(crate) value: &'static str,
+}
+
+const ENGINE_CHOICES: [Choice; 4] = [
+    Choice { label: "Spark", value: "spark" },
+    Choice { label: "Hive", value: "hive" },
+    Choice { label: "Trino, Presto, Athena or Impala", value: "trino" },
+    Choice { label: "Another database", value: "other" },
+];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Evidence {
@@ -59,6 +77,17 @@ pub(crate) struct Engine {
 }
 
 impl Question {
+    /// The line that gives this answer from the top of the repository. `None` if no line can express its subject.
+    pub(crate) fn answer(&self, choice: &Choice) -> Option<String> {
+        let (subject, _) = self.line.rsplit_once(": ")?;
+        let is_path = self.choices == ENGINE_CHOICES && !subject.ends_with("()");
+        let line = match self.file.rsplit_once('/') {
+            Some((folder, _)) if is_path => format!("{folder}/{}: {}", subject.trim_start_matches('/'), choice.value),
+            _ => format!("{subject}: {}", choice.value),
+        };
+        Stated::parse(&self.file, line.as_bytes()).is_ok().then_some(line)
+    }
+
     pub(crate) fn note(&self) -> String {
         format!("{} Add \"{}\" to {}", self.text, self.line, self.file)
     }
@@ -112,6 +141,7 @@ impl Engine {
             file: source.stated.name.clone(),
             line: format!("{subject}: ENGINE"),
             answers: ENGINES,
+            choices: &ENGINE_CHOICES,
         };
         Self { runner: Runner::Unclear, evidence: Evidence::Missing(question) }
     }
@@ -143,6 +173,7 @@ impl Engine {
             Evidence::UsualKind => {
                 format!("{name} is assumed for this kind of file, since the scanned code names no other engine")
             }
+            Evidence::Stated { line: ANSWER, .. } => format!("an answer in Skein's inbox says that {name} runs it"),
             Evidence::Stated { file, line } => format!("{file}:{line} says that {name} runs it"),
             Evidence::Flag => "--hive says that Hive runs it".to_owned(),
             Evidence::Missing(_) | Evidence::Conflicting => return None,

@@ -204,6 +204,31 @@ impl Files {
     /// # Errors
     /// When one of the paths does not exist or is a file of no known kind, or a `.skein-engines` has a mistake.
     pub fn read(root: &Path, paths: &[PathBuf]) -> Result<Self> {
+        Self::read_with(root, paths, |path| std::fs::read(path))
+    }
+
+    /// Reads an untrusted checkout. A dbt project in it may name any folder for its manifest, and gets none from outside.
+    pub(crate) fn of_checkout(folder: &Path) -> Result<Self> {
+        let top = real(folder)?;
+        Self::read_with(folder, &[".".into()], |path| match path.canonicalize() {
+            Ok(path) if path.starts_with(&top) => std::fs::read(path),
+            _ => Err(std::io::ErrorKind::NotFound.into()),
+        })
+    }
+
+    /// The same files, with answers from the inbox as further lines of `.skein-engines`.
+    #[must_use]
+    pub fn with_answers(mut self, answers: &[String]) -> Self {
+        let mut by_name = HashMap::new();
+        for file in &mut self.read {
+            let answered = by_name.entry(file.stated.name.clone());
+            file.stated = Arc::clone(answered.or_insert_with(|| Arc::new(file.stated.with_answers(answers))));
+        }
+        self
+    }
+
+    /// `read_dbt` reads the settings and the manifests of dbt's projects.
+    fn read_with(root: &Path, paths: &[PathBuf], read_dbt: impl Fn(&Path) -> std::io::Result<Vec<u8>>) -> Result<Self> {
         let mut files = Self { root: root.to_owned(), paths: paths.to_vec(), ..Self::default() };
         for path in paths {
             let whole = root.join(path);
@@ -219,7 +244,7 @@ impl Files {
         let locate = |file: &File| file.path.canonicalize().unwrap_or_else(|_| file.path.clone());
         files.read = files.read.into_iter().unique_by(locate).collect();
         let root = root.join(".").canonicalize().context("the working folder cannot be read")?;
-        attach_projects(&mut files.read, locate, |path| relative(&root, path), |path| std::fs::read(path));
+        attach_projects(&mut files.read, locate, |path| relative(&root, path), read_dbt);
         Ok(files)
     }
 
@@ -387,10 +412,13 @@ fn attach_stated(
         let is_home = |folder: &&Path| file_in(folder).is_some() || folder.join(".git").exists();
         let home = path.ancestors().skip(1).find(is_home).unwrap_or(outermost);
         if !by_home.contains_key(home) {
-            let stated = match file_in(home) {
+            let mut stated = match file_in(home) {
                 Some(found) => Stated::read(&shown(&found), &found)?,
                 None => Stated::empty(&shown(&home.join(NAMES[0]))),
             };
+            if let Some(top) = home.ancestors().find(|folder| folder.join(".git").exists()).filter(|top| *top != home) {
+                stated.folder = relative(top, home) + "/";
+            }
             by_home.insert(home.to_owned(), Arc::new(stated));
         }
         file.stated = Arc::clone(&by_home[home]);

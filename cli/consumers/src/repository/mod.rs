@@ -17,7 +17,7 @@ pub(crate) mod yaml;
 
 pub(crate) use calls::{Calls, Nearby, Place, command_around};
 pub use engine::Question;
-pub(crate) use engine::{Engine, Evidence};
+pub(crate) use engine::{Choice, Engine, Evidence};
 pub(crate) use files::Language;
 pub use files::{File, Files, Unread};
 pub(crate) use mode::DynamicReach;
@@ -25,5 +25,5 @@ pub(crate) use notebook::Cell;
 pub(crate) use runner::Runner;
 pub(crate) use settings::{Definition, is_comment, is_name_char};
 pub(crate) use source::Source;
-pub(crate) use stated::MODE;
+pub(crate) use stated::{MODE, NAMES};
 pub(crate) use variables::{Setting, UNKNOWN, Value, Variables};

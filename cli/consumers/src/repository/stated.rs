@@ -22,10 +22,15 @@ const MODE_KEY: &str = "partitionOverwriteMode";
 /// A major and a minor version.
 pub(crate) type Version = (u32, u32);
 
-#[derive(Debug, Default)]
+/// The number of a line that is an answer from the inbox.
+pub(crate) const ANSWER: usize = 0;
+
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Stated {
     /// Where the file is, or would be, as findings show it.
     pub(crate) name: String,
+    /// The path of its folder from the top of the git repository, with a slash at its end. Empty at the top.
+    pub(crate) folder: String,
     pub(crate) airflow: Option<Version>,
     pub(crate) spark: Option<Version>,
     /// The mode of overwriting in which sessions of Spark begin.
@@ -35,14 +40,14 @@ pub(crate) struct Stated {
 }
 
 /// A comment that settles a statement of another file.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct StatedMark {
     number: usize,
     text: String,
     path: String,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Line {
     pub(crate) number: usize,
     pub(crate) runner: Runner,
@@ -67,7 +72,8 @@ impl Stated {
         // A misspelt exception would leave its code to a broader line.
         for line in stated.lines.iter().filter(|line| !line.is_function()) {
             let fixed = line.fixed_path();
-            if !fixed.is_empty() && !path.with_file_name(fixed).exists() {
+            let leaves_folder = fixed.split('/').any(|part| part == "..");
+            if leaves_folder || !fixed.is_empty() && !path.with_file_name(fixed).exists() {
                 bail!(
                     "{name}:{}: the path {fixed} does not exist\nnext: write a path from the folder of this file, or a function with ()",
                     line.number
@@ -92,6 +98,28 @@ impl Stated {
             }
         }
         Ok(stated)
+    }
+
+    /// The same with answers, whose paths begin at the top of the repository. The file outranks them.
+    ///
+    /// An answer outlives the code that it was given for, so one that no longer fits is left out.
+    pub(super) fn with_answers(&self, answers: &[String]) -> Self {
+        let mut stated = self.clone();
+        for answer in answers {
+            let Ok(mut parsed) = Self::parse(&self.name, answer.as_bytes()) else { continue };
+            stated.airflow = stated.airflow.or(parsed.airflow);
+            stated.spark = stated.spark.or(parsed.spark);
+            if let Some(mark) = parsed.marks.pop()
+                && let Some(path) = mark.path.strip_prefix(&self.folder)
+            {
+                stated.marks.push(StatedMark { number: ANSWER, path: path.to_owned(), text: mark.text });
+            }
+            let line = parsed.lines.pop().and_then(|line| line.below(&self.folder));
+            let is_new = |line: &Line| stated.lines.iter().all(|one| one.matcher.as_str() != line.matcher.as_str());
+            let line = line.filter(is_new);
+            stated.lines.extend(line);
+        }
+        stated
     }
 
     fn add(&mut self, number: usize, line: &str) -> Result<(), String> {
@@ -146,7 +174,7 @@ impl Stated {
             }
             None => !line.subject.contains('*') || files.iter().any(|(path, _)| line.matcher.is_match(path)),
         };
-        let unused = self.lines.iter().filter(|line| !is_used(line));
+        let unused = self.lines.iter().filter(|line| line.number != ANSWER && !is_used(line));
         let pathless = self.marks.iter().filter(|mark| mark.path.is_empty()).map(|mark| {
             format!("{}:{}: the mark has no effect: add the path of its file after it", self.name, mark.number)
         });
@@ -181,6 +209,16 @@ impl Stated {
 }
 
 impl Line {
+    /// An answer as a line of the file in `folder`, if it applies there.
+    fn below(self, folder: &str) -> Option<Self> {
+        let mut line = Self { number: ANSWER, ..self };
+        if !folder.is_empty() && !line.is_function() {
+            line.subject = format!("/{}", line.subject.strip_prefix(folder)?);
+            line.matcher = matcher(&line.subject).ok()?;
+        }
+        Some(line)
+    }
+
     fn is_function(&self) -> bool {
         self.subject.ends_with("()")
     }

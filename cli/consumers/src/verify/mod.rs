@@ -371,7 +371,7 @@ impl Finding {
         (&self.consumer.file, &self.fingerprint)
     }
 
-    fn access(&self) -> (String, TableName, bool) {
+    pub(crate) fn access(&self) -> (String, TableName, bool) {
         (self.consumer.file.clone(), self.consumer.table.clone(), self.consumer.writes)
     }
 

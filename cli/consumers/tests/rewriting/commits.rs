@@ -8,7 +8,7 @@ use skein_consumers::Files;
 use skein_ledger::consumers::ScannedCommit;
 
 /// Runs a script, in which `add FILE` commits a new file.
-fn run(folder: &Path, script: &str) -> String {
+pub(crate) fn run(folder: &Path, script: &str) -> String {
     let script = format!(
         "git() {{ command git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false \"$@\"; }}
          add() {{ echo 'SELECT 1' >$1 && git add $1 && git commit -qm $1; }}

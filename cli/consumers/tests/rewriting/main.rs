@@ -3,6 +3,7 @@
 mod checks;
 mod commits;
 mod dbt;
+mod delivery;
 mod early;
 mod engines;
 mod hosts;

@@ -135,3 +135,18 @@ fn a_name_without_a_database_is_listed_for_each_table_that_has_it() {
         scan.uses.iter().filter(|one| one.open && one.consumer.writes).map(|one| one.consumer.table.to_string());
     assert_eq!(listed.collect::<Vec<_>>(), ["music.plays", "radio.plays"]);
 }
+
+#[test]
+fn a_use_belongs_to_the_outermost_files_that_run_it() {
+    let query = "SELECT id FROM music.plays;\n";
+    let all = [
+        ("a.sql", query),
+        ("alone.sql", query),
+        ("hourly.sh", "spark-sql -f a.sql\n"),
+        ("load.sh", "spark-sql -f a.sql\n"),
+        ("night.sh", "bash load.sh\n"),
+    ];
+    let recorded = Scan::of(&files(&all), &options()).recorded(None);
+    let jobs: Vec<String> = recorded.consumers.iter().map(|one| one.jobs().join(" ")).collect();
+    assert_eq!(jobs, ["night.sh hourly.sh", "alone.sql"]);
+}

@@ -54,7 +54,7 @@ impl EngineSession for Scripted {
     }
 }
 
-fn verifier(options: &Options) -> Verifier<'_> {
+pub(crate) fn verifier(options: &Options) -> Verifier<'_> {
     Verifier { options, connect: &|| Ok(Box::new(Scripted)), scratch: None, conceals_values: false, progress: &|_| {} }
 }
 

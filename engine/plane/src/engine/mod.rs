@@ -132,6 +132,7 @@ impl Engine {
                     legacy.insert(name, Arc::new(LegacyServer::new(config, Arc::clone(&runtime))));
                     continue;
                 }
+                Connection::GitHub(_) | Connection::GitLab(_) | Connection::Gitea(_) => continue,
             };
             sources.insert(name, source);
         }

@@ -42,6 +42,15 @@ pub(crate) fn set_memory(bytes: u64) -> io::Result<()> {
     Ok(setrlimit(Resource::Data, Rlimit { current: Some(current), maximum })?)
 }
 
+/// Gives this process the limits of an inspection. It is for other child processes of a node that read untrusted files.
+///
+/// # Errors
+/// When the system refuses a limit.
+pub fn limit_own_process() -> io::Result<()> {
+    begin()?;
+    set_memory(LIMIT_OF_INSPECTION)
+}
+
 /// Bytes of data that the process holds; 0 where the system does not tell.
 pub(crate) fn held_bytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();

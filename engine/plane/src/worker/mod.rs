@@ -18,5 +18,6 @@ mod program;
 #[cfg(test)]
 mod tests;
 
+pub use limits::limit_own_process;
 pub(crate) use pool::Workers;
 pub use program::WorkerProgram;

@@ -58,6 +58,11 @@ impl WorkerProcess {
         }
         // A group of its own: a terminal's interrupt is for the node, which lets its work come to an end.
         command.args(&program.arguments).process_group(0).kill_on_drop(true);
+        for (name, value) in std::env::vars_os() {
+            if program.withheld.are_in(&value.to_string_lossy()) {
+                command.env_remove(name);
+            }
+        }
         // glibc would give each thread that fetches ahead an arena, which keeps the blocks that were freed.
         command.env("MALLOC_ARENA_MAX", "1");
         // glibc would raise these limits only step by step, and until then return each row group's buffers to the kernel.

@@ -230,3 +230,17 @@ async fn a_worker_without_work_is_let_go_after_a_while() {
         tokio::time::advance(std::time::Duration::from_secs(10)).await;
     }
 }
+
+#[tokio::test]
+async fn a_worker_gets_the_token_of_a_forge_neither_in_its_orders_nor_in_its_environment() {
+    let scripts = Scripts::new();
+    // A test cannot set a variable, so the token is the value of one that exists.
+    let token = std::env::var("PATH").unwrap();
+    let forge = serde_json::json!({ "kind": "gitea", "url": "https://git.example.org", "token": token });
+    let connections = Connections::from([("git".into(), serde_json::from_value(forge).unwrap())]);
+    let program = scripts.program("env > environment; cat done; exec cat > orders");
+    let workers = Arc::new(Workers::new(program, &connections, EngineSettings::default()).unwrap());
+    workers.run_batch(&scripts.request, Vec::new(), false).await.0.unwrap();
+    assert!(!std::fs::read_to_string(scripts.folder().join("environment")).unwrap().contains(&token));
+    assert!(!String::from_utf8_lossy(&workers.begin).contains(&token));
+}

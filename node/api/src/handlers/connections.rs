@@ -27,7 +27,7 @@ use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, Params};
 use crate::request::paging;
 use crate::request::visibility::{hidden_tables, sees_policy};
-use crate::selecting::{SOURCE_KINDS, TARGET_KINDS, check_connection};
+use crate::selecting::{SOURCE_KINDS, TARGET_KINDS};
 
 /// How long a listing is good for: a person looks for tables meanwhile, and does not wait for one that was made just now.
 const FRESH: Duration = Duration::from_secs(30);
@@ -123,6 +123,9 @@ fn about(connection: &Connection) -> String {
         }
         Connection::Glue(_) => "Hive tables that AWS Glue knows".to_owned(),
         Connection::HiveServer2(server) => format!("the legacy engine at {}, a witness", server.address),
+        Connection::GitHub(forge) | Connection::GitLab(forge) | Connection::Gitea(forge) => {
+            format!("Git repositories at {}", plain(&forge.url))
+        }
     }
 }
 
@@ -154,7 +157,7 @@ pub async fn listing(api: &Api, caller: &Caller, connection: &ConnectionName) ->
 pub(super) async fn whole_listing(api: &Api, connection: &ConnectionName) -> Result<Listing, Problem> {
     let core = &api.core;
     core.require_connection(connection).await?;
-    check_connection(&core.config, connection, "source", &SOURCE_KINDS)?;
+    core.config.check_connection(connection, "source", &SOURCE_KINDS)?;
     let now = core.monotonic();
     if let Some((_, listing)) = api.listings.0.lock().get(connection).filter(|(at, _)| now < *at + FRESH) {
         return Ok(listing.clone());

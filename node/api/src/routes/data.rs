@@ -3,7 +3,7 @@
 use skein_ledger::access::Permission;
 
 use super::Route;
-use crate::handlers::migrations::{anomalies, consumers, lineage};
+use crate::handlers::migrations::{anomalies, consumers, lineage, repositories};
 
 pub(super) fn of_data() -> Vec<Route> {
     vec![
@@ -47,6 +47,16 @@ pub(super) fn of_data() -> Vec<Route> {
             "/v1/policies/{name}/rewrites",
             "Ask the agent's model to rewrite a statement; nothing is recorded",
             consumers::rewrite,
+        ),
+        Route::get(
+            "/v1/policies/{name}/repositories",
+            "The repositories that the fleet follows for a policy, with their commits, pull requests and questions",
+            repositories::list,
+        ),
+        Route::post(
+            "/v1/policies/{name}/answers",
+            "Answer a question about the code of a followed repository",
+            repositories::post_answer,
         ),
         Route::get("/v1/migrations/{id}/consumers", "The code that uses a table, by repository", consumers::show),
     ]

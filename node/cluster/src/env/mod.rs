@@ -41,6 +41,8 @@ pub struct Env {
     pub provider: Option<Arc<dyn Provider>>,
     /// Runs the commands that stop and start writers.
     pub programs: Option<Arc<dyn crate::host::Programs>>,
+    /// Works on the repositories that policies name.
+    pub forges: Option<Arc<dyn crate::host::Forges>>,
     /// The node's own log.
     pub log: Arc<dyn LogLines>,
     /// Moves the bytes of migrations. A program that only founds or recovers a ledger has none.

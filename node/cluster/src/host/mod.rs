@@ -5,6 +5,7 @@ mod clock;
 mod disk;
 mod entropy;
 pub mod files;
+mod forges;
 mod log;
 mod network;
 mod outbound;
@@ -19,6 +20,7 @@ pub use clock::Clock;
 pub use disk::{FileIdentity, LedgerDisk};
 pub use entropy::Entropy;
 pub use files::{FileMode, MAX_NODE_FILE_BYTES, NodeFiles};
+pub use forges::{Forges, Rewriter};
 pub use log::{LogLines, NoLog};
 pub use network::{ByteStream, HttpListener, Network, StreamListener};
 pub use outbound::{

@@ -1,9 +1,11 @@
 //! The section `agent`: whether it works in the background, and the model that it may ask.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Deserialize;
 use skein_agent::{ModelApi, ModelSettings};
+use skein_model::connection::{Connections, forge_tokens};
 use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, service_host};
@@ -16,6 +18,28 @@ pub struct AgentConfig {
     pub background: bool,
     /// The model; without one the agent calls nobody.
     pub model: Option<ModelSettings>,
+    /// The command that edits the jobs which rules cannot edit.
+    pub coding: Option<CodingCommand>,
+}
+
+/// A coding agent.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CodingCommand {
+    /// The absolute path of the program, and its arguments.
+    pub command: Vec<String>,
+    /// The variables of its environment. It inherits none of the node's secrets.
+    #[serde(default)]
+    pub environment: BTreeMap<String, Secret>,
+}
+
+impl CodingCommand {
+    /// The values of the variables that are named like credentials. Hiding `HOME` or `PATH` would garble other messages.
+    pub(crate) fn secrets(&self) -> impl Iterator<Item = &str> {
+        let is_secret = |name: &str| ["KEY", "SECRET", "TOKEN", "PASSWORD"].iter().any(|word| name.contains(word));
+        let secret = self.environment.iter().filter(move |(name, _)| is_secret(&name.to_ascii_uppercase()));
+        secret.map(|(_, value)| value.expose())
+    }
 }
 
 #[derive(Default, Deserialize)]
@@ -25,6 +49,8 @@ pub(crate) struct AgentSection {
     background: Option<bool>,
     /// A language model that supports structured output. Without one, the agent makes no outside call.
     model: Option<ModelSection>,
+    /// A coding agent for the jobs that rules cannot edit.
+    coding: Option<CodingCommand>,
 }
 
 #[derive(Deserialize)]
@@ -60,9 +86,37 @@ struct ModelSection {
     sample_rows: bool,
 }
 
-pub(crate) fn agent(given: AgentSection, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> AgentConfig {
+pub(crate) fn agent(
+    given: AgentSection,
+    connections: &Connections,
+    lookup: Lookup<'_>,
+    errors: &mut ConfigErrors,
+) -> AgentConfig {
     let model = given.model.map(|model| settings(model, lookup, errors));
-    AgentConfig { background: given.background.unwrap_or(true), model }
+    if let Some(coding) = &given.coding {
+        check_coding(coding, connections, errors);
+    }
+    AgentConfig { background: given.background.unwrap_or(true), model, coding: given.coding }
+}
+
+fn check_coding(coding: &CodingCommand, connections: &Connections, errors: &mut ConfigErrors) {
+    let tokens = forge_tokens(connections);
+    let mut given = coding.command.iter().map(String::as_str).chain(coding.environment.values().map(Secret::expose));
+    if given.any(|text| tokens.are_in(text)) {
+        let next = "take it out: the agent only edits files, and Skein pushes them";
+        errors.add("agent.coding", "it contains the token of a forge", next);
+    }
+    // The command runs in a checkout, so a relative path could name a file of the repository.
+    if !coding.command.first().is_some_and(|program| program.starts_with('/')) {
+        let why = "it does not begin with the absolute path of a program";
+        errors.add("agent.coding.command", why, "for example [/usr/local/bin/agent, --flag]");
+    }
+    for name in coding.environment.keys() {
+        if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
+            let why = format!("{name:?} is not the name of a variable");
+            errors.add("agent.coding.environment", why, "use letters, digits and underscores");
+        }
+    }
 }
 
 fn settings(model: ModelSection, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> ModelSettings {

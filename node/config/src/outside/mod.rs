@@ -3,6 +3,7 @@
 pub(super) mod agent;
 pub(super) mod alerts;
 pub(super) mod data_catalogs;
+pub(super) mod forges;
 pub(super) mod messages;
 pub(super) mod sign_in;
 

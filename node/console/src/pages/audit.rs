@@ -56,6 +56,7 @@ fn badge(action: Action) -> Markup {
         | Action::CutoverRequested => ("runs", "▶"),
         Action::PlansApproved
         | Action::ConsumersReported
+        | Action::QuestionAnswered
         | Action::Detached
         | Action::CutoverApproved
         | Action::CutoverConfirmed

@@ -1,11 +1,22 @@
 //! Plans as diffs, with the tables that have the same diff under one heading.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
+use skein_model::ids::TableName;
 use skein_model::shown;
 use skein_protocol::api::{DiffGroup, DiffLine, DiffOverview, DiffSign, PlanDiff};
 
 /// Tables that a group's heading names.
 pub(crate) const NAMED_TABLES: usize = 5;
+
+/// The tables that jobs compute from masked, filtered or deduplicated ones.
+pub(crate) fn downstream<'a>(tables: impl IntoIterator<Item = &'a TableName>) -> Markup {
+    let names: BTreeSet<String> = tables.into_iter().map(ToString::to_string).collect();
+    html! { @if !names.is_empty() { p.notice {
+        "Through your jobs, these changes will also reach " (Vec::from_iter(names).join(", ")) "."
+    } } }
+}
 
 /// The largest groups, and the lines of the others. `unchanged` stands in for a diff without lines.
 pub(crate) fn grouped(tables: impl IntoIterator<Item = DiffGroup>, unchanged: &str) -> Markup {

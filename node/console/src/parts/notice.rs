@@ -43,7 +43,7 @@ pub(crate) enum Done {
     Drained,
     Restored,
     Revoked,
-    /// A decision about a cut-over was recorded.
+    /// A decision about a cut-over or about code was recorded.
     Decided,
 }
 

@@ -54,8 +54,8 @@ impl Core {
         self.ledger.read(|state| state.policies().get(name).map(|record| record.needs().clone())).unwrap_or_default()
     }
 
-    /// Waits for declarations that are still to come, as after a start.
-    async fn require_shared(&self, items: BTreeSet<Shared>) -> Result<(), Problem> {
+    /// Refuses if this node differs from the fleet in one of `items`. It waits for declarations that are still to come.
+    pub async fn require_shared(&self, items: BTreeSet<Shared>) -> Result<(), Problem> {
         // No node declares anything before the upgrade is complete, and the caller must hear that reason.
         self.ledger.require_upgrade().await?;
         let mut waited = Duration::ZERO;

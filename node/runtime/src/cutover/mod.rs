@@ -1,5 +1,6 @@
 //! On the leader, or on a qualified node in its place: moves cut-overs from step to step, and runs the command that stops and starts their writers.
 
+pub mod forges;
 pub mod readiness;
 pub mod revert;
 
@@ -27,10 +28,17 @@ const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// A command that takes longer is killed, and run again.
 const COMMAND_LIMIT: Duration = Duration::from_secs(10 * 60);
 
+/// The time before which a step that could not end does not ask the forges, or record its problem, again.
+struct RetryTime {
+    turn: u64,
+    not_before: Duration,
+}
+
 /// Drives cut-overs for as long as the node runs.
 pub(crate) async fn drive(core: Arc<Core>) {
     let (mut running, mut busy) = (FuturesUnordered::new(), BTreeSet::new());
     let mut synced_at: BTreeMap<u64, u64> = BTreeMap::new();
+    let mut retries: BTreeMap<u64, RetryTime> = BTreeMap::new();
     loop {
         if running.is_empty() {
             crate::core::idle::until(&core, |state| state.cutovers().values().any(|cutover| !cutover.step.is_end()))
@@ -40,7 +48,12 @@ pub(crate) async fn drive(core: Arc<Core>) {
         loop {
             tokio::select! {
                 biased;
-                Some(number) = running.next() => drop(busy.remove(&number)),
+                Some((number, retry)) = running.next() => {
+                    busy.remove(&number);
+                    if let Some(retry) = retry {
+                        retries.insert(number, retry);
+                    }
+                }
                 () = &mut tick => break,
             }
         }
@@ -50,6 +63,10 @@ pub(crate) async fn drive(core: Arc<Core>) {
         let now = core.now();
         let due: Vec<(Cutover, Next)> = core.ledger.read(|state| {
             synced_at.retain(|number, _| state.cutovers().get(number).is_some_and(|cutover| !cutover.step.is_end()));
+            retries.retain(|number, retry| {
+                core.monotonic() < retry.not_before
+                    && state.cutovers().get(number).is_some_and(|cutover| cutover.turn == retry.turn)
+            });
             let open =
                 state.cutovers().values().filter(|cutover| !cutover.step.is_end() && !busy.contains(&cutover.number));
             let is_due = |(cutover, next): &(&Cutover, Next)| match next {
@@ -58,6 +75,8 @@ pub(crate) async fn drive(core: Arc<Core>) {
                     now.abs_diff(synced_at.get(&cutover.number).copied().unwrap_or(0).max(cutover.since()))
                         >= sync_millis(cutover)
                 }
+                Next::AskForges(_) => !retries.contains_key(&cutover.number),
+                Next::Go(to, _) if *to == cutover.step => !retries.contains_key(&cutover.number),
                 _ => true,
             };
             open.filter(|cutover| core.ledger.is_leader() || core.is_steward(state, &cutover.policy))
@@ -81,7 +100,7 @@ fn pause(state: &State) -> Duration {
     TICK * u32::try_from(1 + tables / TABLES_PER_TICK).unwrap_or(u32::MAX)
 }
 
-async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
+async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> (u64, Option<RetryTime>) {
     let (number, migrations) = (cutover.number, cutover.tables.clone());
     let record = async |entry: Entry| {
         if let Err(error) = core.record(entry).await {
@@ -101,6 +120,13 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
             current.is_some_and(|now| next(state, now, core.now()) == decided && core.drives(state, now, &decided))
         })
     };
+    // Neither a command that stops writers nor a merge may outlive a timeout, an abort, a revert or this leader.
+    let superseded = async {
+        while core.may_act() && is_wanted() {
+            sleep(TICK).await;
+        }
+    };
+    let mut pause = None;
     match &decided {
         Next::Wait => {}
         Next::Sync(tables) => record(Entry::SyncRequested { migrations: tables.clone() }).await,
@@ -114,7 +140,21 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
                 }
             }
         }
-        Next::Go(to, problem) => record(advanced(*to, problem.clone())).await,
+        Next::Go(to, problem) => {
+            record(advanced(*to, problem.clone())).await;
+            pause = (*to == cutover.step).then_some(forges::PAUSE);
+        }
+        Next::AskForges(to) => {
+            let outcome = tokio::select! {
+                biased;
+                () = superseded => Err(forges::PAUSE),
+                outcome = ask_forges(core, &cutover, *to) => outcome,
+            };
+            if outcome.is_ok() && is_wanted() {
+                record(advanced(*to, None)).await;
+            }
+            pause = Some(outcome.err().unwrap_or(forges::PAUSE));
+        }
         Next::Run(action, to) => {
             let run = async {
                 let Err(mut problem) = run_command(core, &cutover, action, None).await else {
@@ -129,12 +169,6 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
                 }
                 sleep(RETRY_AFTER).await;
             };
-            // A command that stops writers must not outlive a timeout, an abort or this leader.
-            let superseded = async {
-                while core.may_act() && is_wanted() {
-                    sleep(TICK).await;
-                }
-            };
             tokio::select! {
                 biased;
                 () = superseded => {}
@@ -142,7 +176,21 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
             }
         }
     }
-    number
+    (number, pause.map(|pause| RetryTime { turn: cutover.turn, not_before: core.monotonic() + pause }))
+}
+
+/// Settles the repositories before the step `to`. The error is the pause before the next attempt.
+async fn ask_forges(core: &Core, cutover: &Cutover, to: CutoverStep) -> Result<(), Duration> {
+    forges::settle(core, cutover).await.map_err(|unsettled| unsettled.pause)?;
+    if to == CutoverStep::Stop && cutover.settings.has_command {
+        if let Err(problem) = sync_tables(core, &cutover.tables, COMMAND_LIMIT).await {
+            tracing::warn!(cutover = cutover.number, %problem, "its tables were not synced; it is decided again");
+            return Err(forges::PAUSE);
+        }
+        // A sync can take minutes, and the command follows at once.
+        forges::settle(core, cutover).await.map_err(|unsettled| unsettled.pause)?;
+    }
+    Ok(())
 }
 
 /// Syncs tables, so that the ledger knows their sources as they are now. It returns once each has caught up or cannot go on, and

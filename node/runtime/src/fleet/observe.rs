@@ -91,7 +91,7 @@ fn is_active(state: &State, node: NodeId) -> bool {
 fn checked_connections(core: &Core, name: &ConnectionName, options: &CheckOptions) -> Vec<ConnectionName> {
     let all = &core.config.connections;
     let lakes: Vec<_> = all.iter().filter(|(_, one)| matches!(one, Connection::Iceberg(_))).collect();
-    let is_source = !matches!(all.get(name), Some(Connection::Iceberg(_) | Connection::HiveServer2(_)));
+    let is_source = all.get(name).is_none_or(|one| one.has_tables() && !matches!(one, Connection::Iceberg(_)));
     let lake = match (&options.target, lakes.as_slice()) {
         (Some(target), _) => Some(target),
         (None, [(only, _)]) if is_source => Some(*only),

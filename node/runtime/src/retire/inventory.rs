@@ -117,12 +117,12 @@ async fn read(core: &Core, age: Duration) -> DatedInventory {
     let mut tables = Vec::new();
     let mut views = Vec::new();
     for (name, connection) in &core.config.connections {
-        if !matches!(connection, Connection::HiveServer2(_)) {
+        if connection.has_tables() {
             tables.push(
                 async move { (name.clone(), footprints(core, name, age).await.map_err(|failure| failure.problem)) },
             );
         }
-        if !matches!(connection, Connection::HiveServer2(_) | Connection::Iceberg(_)) {
+        if connection.has_tables() && !matches!(connection, Connection::Iceberg(_)) {
             let request = SelectRequest::all(name.clone());
             views.push(async move {
                 (name.clone(), core.act(|plane| plane.views(request)).await.map_err(|failure| failure.problem))

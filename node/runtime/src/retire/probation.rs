@@ -88,7 +88,8 @@ impl Listings {
 }
 
 fn has_handed_over(cutover: &Cutover) -> bool {
-    (CutoverStep::HandOver..=CutoverStep::Done).contains(&cutover.step) || cutover.step.is_reverting()
+    use CutoverStep as S;
+    matches!(cutover.step, S::HandOver | S::Merge | S::Switch | S::Done) || cutover.step.is_reverting()
 }
 
 /// Whether this node lists the table: it is handed over, and is not retired or still lacks rows.

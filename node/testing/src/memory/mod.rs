@@ -96,6 +96,7 @@ impl MemoryHost {
             fabrics: Arc::new(HostFabrics::new(self.fabric.clone(), Pulse::of(self.storage.handle()))),
             provider: None,
             programs: None,
+            forges: None,
             outbound: Arc::new(self.outbound.clone()),
             log: Arc::new(self.log.clone()),
             data_plane: None,

@@ -511,7 +511,7 @@ fn the_openapi_document_covers_every_route_and_every_reference_leads_somewhere()
         assert_eq!(document["openapi"], "3.1.0");
         let mut ids = std::collections::BTreeSet::new();
         let paths = document["paths"].as_object().unwrap();
-        assert_eq!(paths.len(), 105);
+        assert_eq!(paths.len(), 107);
         for (path, operations) in paths {
             for (method, operation) in operations.as_object().unwrap() {
                 assert!(ids.insert(operation["operationId"].as_str().unwrap().to_owned()), "{path}");

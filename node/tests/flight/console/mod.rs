@@ -5,6 +5,7 @@ mod fleet;
 mod migration_pages;
 mod payloads;
 mod places;
+mod repositories;
 mod searches;
 mod tokens;
 mod usage;

@@ -85,6 +85,31 @@ fn a_policy_from_the_form_requires_a_scan_unless_it_only_compares() {
 }
 
 #[test]
+fn the_form_writes_repositories_a_slot_and_the_merge() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        let olga = owner(&site).await;
+        let mut form = form_of(&olga.page("/console/new").await);
+        let (_, mut form) = form.and("chosen", "db.a").and("go", "rules").next(&olga).await;
+        form.set("spec.repositories.connection", "git").set("spec.repositories.include[0].name", "data/etl");
+        form.set("spec.cutover.slot.at", "02:00").set("spec.cutover.slot.length", "2h");
+        form.set("spec.cutover.slot.days", "sat\nsun").set("spec.cutover.slot.zone", "Europe/Stockholm");
+        let (_, mut form) =
+            form.and("spec.cutover.merge", "true").and("spec.cutover.stop", "command").next(&olga).await;
+        form.set("spec.repositories.include[1].name", "data/reports")
+            .set("spec.repositories.include[1].branch", "prod");
+        let (_, form) = form.next(&olga).await;
+        let spec = json!(parse(form.get("document")).unwrap().spec);
+        assert_eq!(spec["repositories"]["include"][0]["name"], "data/etl");
+        assert_eq!(spec["repositories"]["include"][1]["branch"], "prod");
+        assert_eq!(spec["cutover"]["slot"]["days"], json!(["sat", "sun"]));
+        assert_eq!(spec["cutover"]["slot"]["at"], "02:00");
+        assert_eq!(spec["cutover"]["merge"], true);
+        assert_eq!(spec["cutover"]["stop"], "command");
+    });
+}
+
+#[test]
 fn a_partition_column_that_the_page_has_hidden_again_does_not_count() {
     simulate(async {
         let site = Site::with_tables(&["a"], 1, 1).await;

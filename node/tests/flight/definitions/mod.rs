@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use axum::http::{Method, StatusCode};
+use serde_json::json;
 use skein_ledger::access::tables::RequiredApproval;
 use skein_ledger::definitions::Shared;
 use skein_ledger::{Phase, State};
@@ -99,5 +100,54 @@ fn a_rolling_restart_changes_a_connection_while_its_tables_are_followed() {
         for site in &company.sites {
             assert!(site.node.read(|state| state.mismatches(site.node.id())).is_empty());
         }
+    });
+}
+
+#[test]
+fn an_apply_checks_the_repositories_but_tables_do_not_need_their_forge() {
+    const TOKEN: &str = "hunter2-hunter2";
+    simulate(async {
+        let company = Company::with(3, |number, config| {
+            if number < 2 {
+                let forge = json!({ "kind": "gitea", "url": "https://git.invalid", "token": TOKEN });
+                let rules = json!({ "access": [{ "teams": ["team"], "repositories": ["data/*"] }] });
+                config.connections.insert("git".into(), serde_json::from_value(forge).unwrap());
+                config.connection_rules.insert("git".into(), serde_json::from_value(rules).unwrap());
+            }
+        })
+        .await;
+        let site = &company.sites[0];
+        let without_forge = &company.sites[2];
+        add_tables(&company.world, &TABLES, 1, 1);
+        let naming =
+            |name: &str| policy(&format!("  repositories: {{ connection: git, include: [{{ name: {name} }}] }}"));
+
+        for (asked, document, reason) in [
+            (site, naming("hr/payroll"), "do not give this repository to team"),
+            (site, policy("").replace("connection: legacy", "connection: git"), "it is of kind gitea"),
+            (site, policy("").replace("connection: lake", "connection: git"), "it is of kind gitea"),
+            (without_forge, naming("data/etl"), "connection git"),
+        ] {
+            let (status, text) = asked.call(Method::POST, "/v1/policies", document).await;
+            assert!(status.is_client_error(), "{status}: {text}");
+            assert!(text.contains(reason), "{text}");
+        }
+
+        site.apply(&naming("data/etl")).await;
+        site.until_committed().await;
+        let before = TABLES.map(|name| site.id(name));
+        site.apply(&naming("data/reports")).await;
+        assert_eq!(TABLES.map(|name| site.id(name)), before);
+        assert_eq!(TABLES.map(|name| site.phase(name)), [Phase::Committed; 3]);
+        site.node.read(|state| {
+            let record = state.policies().values().next().unwrap();
+            assert_eq!(record.repositories().unwrap().include[0].name, "data/reports");
+            assert_eq!(state.obstacle(without_forge.node.id(), record.needs()), None);
+            assert!(state.obstacle(without_forge.node.id(), &record.repository_needs()).is_some());
+            assert!(!format!("{:?}", state.definitions()).contains(TOKEN));
+        });
+        let listed = site.get("/v1/connections").await.to_string();
+        assert!(listed.contains("https://git.invalid"), "{listed}");
+        assert!(!listed.contains(TOKEN));
     });
 }

@@ -319,3 +319,27 @@ fn a_table_that_takes_no_commit_aborts_its_cutover_before_the_stop_or_is_skipped
         assert_eq!(each(&begun["skipped"], "dataset"), json!([format!("db.{refused}")]));
     });
 }
+
+#[test]
+fn a_plan_with_a_filter_names_the_tables_downstream_wherever_it_is_shown() {
+    simulate(async {
+        for (rule, expected) in [("  filter: id >= 0\n", json!(["db.b"])), ("", Value::Null)] {
+            let site = Site::with_tables(&["a", "b"], 1, 2).await;
+            let document = policy(&format!("{rule}  approval: {{ required: true }}"));
+            site.apply(&document).await;
+            site.until_phase("a", Phase::Approval).await;
+            assert_eq!(site.get("/v1/approvals").await["items"][0]["downstream"], Value::Null);
+            let uses = [("db.a", false), ("db.b", true)].map(|(table, writes)| {
+                json!({ "table": table, "file": "x.sql", "line": 1, "writes": writes, "state": "needsEdit",
+                        "byModel": false, "note": "" })
+            });
+            let report = json!({ "repository": "etl", "scan": { "consumers": uses, "unreadFiles": 0 } });
+            site.post("/v1/policies/p/consumers", report.to_string()).await;
+
+            assert_eq!(site.get("/v1/approvals").await["items"][0]["downstream"], expected);
+            assert_eq!(site.get("/v1/migrations/db.a/plan").await["downstream"], expected);
+            let (_, lines) = site.call(axum::http::Method::POST, "/v1/plan", document).await;
+            assert_eq!(lines.contains(r#""downstream":["db.b"]"#), !expected.is_null(), "{lines}");
+        }
+    });
+}

@@ -40,9 +40,9 @@ pub(crate) struct Company {
 
 /// A wall clock that [`Company::skip`] moves on.
 #[derive(Debug)]
-struct SkippingClock {
-    running: VirtualClock,
-    skipped_millis: Arc<AtomicU64>,
+pub(super) struct SkippingClock {
+    pub(super) running: VirtualClock,
+    pub(super) skipped_millis: Arc<AtomicU64>,
 }
 
 impl Clock for SkippingClock {

@@ -2,6 +2,7 @@
 
 pub(crate) mod browser;
 pub(crate) mod company;
+pub(crate) mod forge;
 pub(crate) mod markup;
 pub(crate) mod reader;
 pub(crate) mod site;

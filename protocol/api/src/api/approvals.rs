@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
-use skein_model::ids::{Generation, PolicyName};
+use skein_model::ids::{Generation, PolicyName, TableName};
 use skein_model::problem::Problem;
 
 use super::policies::versions::GivenApproval;
@@ -61,6 +61,9 @@ pub struct ApprovalRow {
     pub since_approval: Option<PlanDiff>,
     /// The pending version that an approval of this plan also approves. Only a version that was applied with 0.6 has plans.
     pub version: Option<Generation>,
+    /// If the plan masks, filters or deduplicates: the tables that the team's scanned jobs compute from its source.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub downstream: Vec<TableName>,
 }
 
 impl ApprovalRow {

@@ -65,7 +65,7 @@ pub use migrations::anomalies::{Anomalies, AnomalyCause, AnomalyRow, ExpectReque
 pub use migrations::condition::{Actor, Condition, ConditionGroup, WorkOutcome};
 pub use migrations::cutover::{
     CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverTable, CutoverView, HandoverRequest,
-    HandoverStatus, RetirementQuery, RetirementResultsRequest,
+    HandoverStatus, PullView, RetirementQuery, RetirementResultsRequest, SlotView,
 };
 pub use migrations::evidence_rows::{EvidenceRows, SkippedComparisons, accounts};
 pub use migrations::missing_rows::MissingRows;

@@ -1,6 +1,7 @@
 //! Decides whether the code that uses some tables lets their cut-over go on, at its request and at its confirmation.
 //!
-//! A scan speaks only for its commit. The node reaches no repository, so the caller says which commits it has seen.
+//! A scan speaks only for its commit. The fleet checks the repositories that it follows. For the others, the caller says
+//! which commits it has seen.
 
 #[cfg(test)]
 mod tests;
@@ -12,8 +13,9 @@ use serde::{Deserialize, Serialize};
 use skein_decisions::cutover::blocker::first_difference;
 use skein_ledger::State;
 use skein_ledger::consumers::{
-    MOVE_WRITERS, NAMED_PLACES, PullState, ScannedCommit, ScannedRepository, VIEWS_REPOSITORY, writers_in_words,
+    NAMED_PLACES, PullState, ScannedCommit, ScannedRepository, VIEWS_REPOSITORY, writers_in_words,
 };
+use skein_ledger::repositories::ReviewedCommit;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::note::NameList;
@@ -56,6 +58,7 @@ pub struct BranchHead {
 #[serde(rename_all = "camelCase")]
 pub struct JudgedScan {
     /// The id by which a person confirms it: that of its commit, or one of its own if no commit has exactly its files.
+    /// For a followed repository with an open pull request it is that request's head, which an approval must name.
     pub id: String,
     /// The repository's name.
     pub repository: String,
@@ -65,6 +68,9 @@ pub struct JudgedScan {
     pub summary: String,
     /// Whether its files were first scanned after the request of an open cut-over, so that its approvers may not know them.
     pub is_newer_than_request: bool,
+    /// Whether the fleet follows the repository, and so checks its commits itself.
+    #[serde(default)]
+    pub is_followed: bool,
 }
 
 /// How a scanned commit stands to the heads of its repository.
@@ -98,7 +104,22 @@ impl JudgedScan {
         let scans = state.repositories(policy).filter(|one| one.repository != VIEWS_REPOSITORY);
         let open = state.cutovers().values().filter(|one| one.policy == *policy && !one.step.is_end());
         let requested_at = open.filter_map(|cutover| cutover.began.values().min().copied()).min();
-        scans.filter(|one| one.at_millis <= until).map(|one| Self::of(one, requested_at)).collect()
+        let reviewed = state.reviewed_commits(policy);
+        let judge = |one: &ScannedRepository| match state.followed(policy, &one.repository) {
+            Some(_) => Self::of_followed(one, reviewed.get(&one.repository)),
+            None => Self::of(one, requested_at),
+        };
+        scans.filter(|one| one.at_millis <= until).map(judge).collect()
+    }
+
+    /// The scanned commit is a merge with the base branch, so it changes with commits that leave the pull request as it is.
+    fn of_followed(scanned: &ScannedRepository, pull: Option<&ReviewedCommit>) -> Self {
+        let mut scan = Self { is_followed: true, ..Self::of(scanned, None) };
+        if let Some(ReviewedCommit { branch, commit, url }) = pull {
+            scan.id.clone_from(commit);
+            scan.summary = format!("{} at commit {} of {branch} ({url})", scan.repository, short(commit));
+        }
+        scan
     }
 
     fn of(scanned: &ScannedRepository, requested_at: Option<u64>) -> Self {
@@ -126,11 +147,19 @@ impl JudgedScan {
         if is_newer_than_request {
             summary += ", scanned after a cut-over was requested";
         }
-        Self { id, repository: repository.clone(), commit: scan.commit.clone(), summary, is_newer_than_request }
+        Self {
+            id,
+            repository: repository.clone(),
+            commit: scan.commit.clone(),
+            summary,
+            is_newer_than_request,
+            is_followed: false,
+        }
     }
 
     fn currency<'a>(&self, seen: &'a SeenCommits) -> Currency<'a> {
         match (&self.commit, seen.heads.get(&self.repository)) {
+            _ if self.is_followed => Currency::Current,
             (Some(commit), Some(heads)) => currency(commit, heads),
             (Some(commit), None) if commit.remote.is_some() => Currency::Unknown("its remote was not reached"),
             _ => Currency::Unknown("it has no remote"),
@@ -154,6 +183,7 @@ pub struct CodeGate {
     difference: Option<Problem>,
     stale: Vec<String>,
     unconfirmed: Vec<String>,
+    advice_for_writers: &'static str,
 }
 
 impl CodeGate {
@@ -179,7 +209,14 @@ impl CodeGate {
             }
         }
         let difference = first_difference(state, policy, tables.iter().filter_map(|id| state.migration(*id)));
-        Self { scans, unmoved_writers: state.unmoved_writers(policy, tables), difference, stale, unconfirmed }
+        Self {
+            scans,
+            unmoved_writers: state.unmoved_writers(policy, tables),
+            difference,
+            stale,
+            unconfirmed,
+            advice_for_writers: state.advice_for_writers(policy),
+        }
     }
 
     /// Why the cut-over cannot go on, whatever a person confirms. A stale scan only hides writers, so it is ignored with them.
@@ -212,7 +249,7 @@ impl CodeGate {
 
     fn writers_problem(&self) -> Option<Problem> {
         let (why, next) = if !self.unmoved_writers.is_empty() {
-            (writers_in_words(&self.unmoved_writers), MOVE_WRITERS)
+            (writers_in_words(&self.unmoved_writers), self.advice_for_writers)
         } else if !self.stale.is_empty() {
             let why = format!("a scan is stale: {}", NameList::first(NAMED_PLACES, &self.stale));
             (why, "bring that commit into the checkout, and scan again under the same name")

@@ -28,7 +28,7 @@ pub(crate) use fixes::OpenFix;
 pub use fixes::OpenFixes;
 pub use groups::ConditionGroups;
 pub use policy::PolicyFacts;
-pub(crate) use policy::cutover_rules;
+pub(crate) use policy::{RepositoryWork, cutover_rules};
 
 /// Judges tables at one moment. It works out once what they share, so keep one for a whole answer.
 pub struct Judge<'a> {
@@ -133,7 +133,8 @@ impl<'a> Judge<'a> {
             && (table.phase == Phase::Committed || cutover.step.is_reverting())
         {
             let mut cutovers = self.cutovers.borrow_mut();
-            let (condition, problem) = cutovers.entry(cutover.number).or_insert_with(|| of_cutover(state, cutover));
+            let (condition, problem) =
+                cutovers.entry(cutover.number).or_insert_with(|| of_cutover(state, cutover, self.now));
             let found = (*condition, cutover.since(), problem.clone().map(Cow::Owned));
             if condition.needs_person() {
                 return Some(found);
@@ -206,6 +207,8 @@ impl<'a> Judge<'a> {
             }
         }
         match table.handover() {
+            // The fleet is still moving its writers. Questions and failures have their own items in the inbox.
+            None if policy.repository_work(state).is_some() => plain(Condition::Published),
             _ if policy.scans.has_unmoved_writers(table) => plain(Condition::UnmovedWriters),
             Some(handover) if handover.probation_until <= self.now => {
                 (Condition::ProbationEnded, handover.probation_until, None)
@@ -240,17 +243,16 @@ fn has_no_rows(table: &Migration) -> bool {
 }
 
 /// The condition of an open cut-over's tables, and its problem.
-fn of_cutover(state: &State, cutover: &Cutover) -> (Condition, Option<Problem>) {
-    let blocker = Blocker::of_cutover(state, cutover);
+fn of_cutover(state: &State, cutover: &Cutover, now: u64) -> (Condition, Option<Problem>) {
+    let blocker = Blocker::of_cutover(state, cutover, now);
     match Blocker::awaited_decision(cutover, blocker.as_ref()) {
         Some(CutoverDecision::Approve) => return (Condition::CutoverApproval, None),
         Some(_) => return (Condition::CutoverConfirmation, None),
         None => {}
     }
-    let runs_command =
-        matches!(cutover.step, CutoverStep::Stop | CutoverStep::Switch | CutoverStep::Resume | CutoverStep::SwitchBack);
+    let blocker = blocker.filter(|blocker| !blocker.is_routine);
     let blocked = blocker.map(|blocker| Problem { why: blocker.cause(), dataset: None, ..blocker.problem });
-    let problem = blocked.or_else(|| cutover.problem.clone().filter(|_| runs_command));
+    let problem = blocked.or_else(|| cutover.stalling_problem().cloned());
     let is_held_up = problem.is_some() || cutover.revert_warning(state).is_some();
     (if is_held_up { Condition::CutoverHeldUp } else { Condition::CutoverRuns }, problem)
 }

@@ -3,9 +3,12 @@
 use std::cell::OnceCell;
 
 use serde::Deserialize;
+use skein_decisions::repositories::unread_repository;
 use skein_ledger::State;
 use skein_ledger::policies::PolicyRecord;
+use skein_ledger::repositories::FollowedRepository;
 use skein_model::ids::PolicyName;
+use skein_model::problem::Problem;
 use skein_policy::{CutoverRules, Policy};
 
 use crate::stage::PolicyScans;
@@ -19,6 +22,36 @@ pub struct PolicyFacts<'a> {
     pub(super) lacks_node: bool,
     record: Option<&'a PolicyRecord>,
     rules: OnceCell<Option<CutoverRules>>,
+    repository_work: OnceCell<Option<RepositoryWork>>,
+}
+
+/// The unfinished work on the repositories that the fleet follows for a policy.
+#[derive(Debug)]
+pub(crate) enum RepositoryWork {
+    /// So many questions have no answer.
+    Questions(u64),
+    /// A repository needs a person.
+    Stuck(Problem),
+    /// The fleet has yet to scan one, or waits for the forge.
+    Unread(Problem),
+}
+
+impl RepositoryWork {
+    fn of(state: &State, record: &PolicyRecord) -> Option<Self> {
+        let policy = &record.policy.name;
+        for repository in &record.repositories()?.include {
+            if let Some(FollowedRepository { problem: Some(problem), is_outage: false, .. }) =
+                state.followed(policy, &repository.name)
+            {
+                let why = format!("{} needs a person: {}", repository.name, problem.why);
+                return Some(Self::Stuck(Problem { why, ..problem.clone() }));
+            }
+        }
+        match state.open_questions(policy).len() {
+            0 => unread_repository(state, policy).map(Self::Unread),
+            count => Some(Self::Questions(count as u64)),
+        }
+    }
 }
 
 impl<'a> PolicyFacts<'a> {
@@ -28,7 +61,18 @@ impl<'a> PolicyFacts<'a> {
             let mut takers = state.active().filter(|member| member.takes_work());
             state.checks_fitness() && takers.all(|member| state.obstacle(member.node, record.needs()).is_some())
         });
-        Self { scans: PolicyScans::of(state, name), lacks_node, record, rules: OnceCell::new() }
+        Self {
+            scans: PolicyScans::of(state, name),
+            lacks_node,
+            record,
+            rules: OnceCell::new(),
+            repository_work: OnceCell::new(),
+        }
+    }
+
+    /// `None` if the policy names no repositories, or all are scanned and no question is open.
+    pub(crate) fn repository_work(&self, state: &State) -> Option<&RepositoryWork> {
+        self.repository_work.get_or_init(|| RepositoryWork::of(state, self.record?)).as_ref()
     }
 
     /// The policy's `spec.cutover`, or `None` if this release cannot read it.

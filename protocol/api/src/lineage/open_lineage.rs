@@ -187,7 +187,7 @@ impl LineageRun<'_> {
         let warehouse = match connection {
             Connection::Iceberg(iceberg) => iceberg.rest.as_ref().map_or(&iceberg.warehouse, |rest| &rest.uri),
             Connection::HiveFiles(files) => &files.warehouse,
-            Connection::HiveMetastore(_) | Connection::HiveServer2(_) | Connection::Glue(_) => return None,
+            _ => return None,
         };
         let scheme = if warehouse.starts_with('/') { "file:" } else { "" };
         Some(format!("{scheme}{}", warehouse.trim_end_matches('/')))

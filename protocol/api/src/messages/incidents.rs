@@ -108,15 +108,8 @@ fn of_cutovers(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident
             step if step.is_end() && now > cutover.since().saturating_add(DONE_NEWS_MILLIS) => return None,
             _ if cutover.waits_for().is_some() => Event::Approval,
             CutoverStep::Done if !cutover.began.contains_key(&CutoverStep::Revert) => Event::Done,
-            CutoverStep::Stop
-            | CutoverStep::Switch
-            | CutoverStep::Resume
-            | CutoverStep::Aborted
-            | CutoverStep::SwitchBack
-                if cutover.problem.is_some() =>
-            {
-                Event::Difference
-            }
+            CutoverStep::Aborted if cutover.problem.is_some() => Event::Difference,
+            _ if cutover.stalling_problem().is_some() => Event::Difference,
             _ => return None,
         };
         let (topic, team) = (

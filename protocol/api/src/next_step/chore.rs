@@ -20,6 +20,8 @@ pub(super) enum Chore {
     /// A service refuses the credentials of its polls, so a sync would fail too.
     Credentials,
     Sync,
+    /// The fleet has not finished with the repositories that it follows.
+    Repositories,
     Scan,
     /// A verification has shown that code gives another result on the new table.
     SameResults,
@@ -40,6 +42,7 @@ impl Chore {
         match table.handover() {
             None if poll_problem == Some(ProblemKind::CredentialsRefused) => Self::Credentials,
             None if needs_sync(judged) => Self::Sync,
+            None if judged.policy.repository_work(state).is_some() => Self::Repositories,
             // Also after the cut-over: a retirement ends the checks for late writes, which such a job would go on making.
             _ if unmoved.has_differences => Self::SameResults,
             _ if unmoved.has_writers => Self::MovedWriters,

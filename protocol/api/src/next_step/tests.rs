@@ -1,5 +1,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+mod followed;
+
 use std::collections::BTreeSet;
 
 use skein_ledger::Phase;

@@ -1,5 +1,7 @@
 //! Turns the judgement of some tables into a step, with its words and its command.
 
+mod followed;
+
 use skein_ledger::cause::Cause;
 use skein_ledger::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverStep};
@@ -14,7 +16,7 @@ use skein_model::shown;
 use super::chore::{Chore, predates_policy};
 use super::duties;
 use super::urgency::Urgency;
-use crate::api::{Condition, CutoverView, NextKind, NextStep, PendingVersion, version_summary};
+use crate::api::{Condition, CutoverView, NextKind, NextStep, PendingVersion, SlotView, version_summary};
 use crate::course;
 use crate::judgement::actions::{confirmation, recent_readers, subject};
 use crate::judgement::{Judgement, OpenFix};
@@ -122,13 +124,19 @@ impl StepSubject<'_> {
                 self.make(NextKind::Inspect, "See whose credentials are refused", summary, &command)
             }
             Chore::Sync => self.sync(),
-            Chore::Scan | Chore::SameResults | Chore::MovedWriters | Chore::MovedReaders => self.consumers(chore),
+            Chore::Repositories => self.followed_code(),
+            Chore::Scan | Chore::SameResults | Chore::MovedWriters | Chore::MovedReaders => {
+                if self.record.repositories().is_some() { self.followed_code() } else { self.consumers(chore) }
+            }
             Chore::LateReaders | Chore::Usage => self.usage(),
             Chore::Verification => {
                 let summary = format!("{} a successful verification before the cut-over.", self.says("needs", "need"));
                 self.action(NextKind::Verify, "Verify", summary, "verify", None)
             }
             Chore::CutoverRequest => {
+                if let Some(step) = self.scheduled_request() {
+                    return step;
+                }
                 let mut summary = format!("{} published, and not cut over yet.", self.says("is", "are"));
                 let aborted = self.state.cutover_of(self.first).filter(|last| last.step == CutoverStep::Aborted);
                 if let Some(problem) = aborted.and_then(|last| last.problem.as_ref()) {
@@ -418,12 +426,16 @@ impl StepSubject<'_> {
         };
         let step = match self.judged.condition {
             Condition::CutoverApproval => {
-                let summary = format!("The cut-over of {name} waits for an approver.");
+                let summary = match &cutover.problem {
+                    Some(problem) => format!("The cut-over of {name} needs a new approval: {}.", problem.why),
+                    None => format!("The cut-over of {name} waits for an approver."),
+                };
                 self.make(NextKind::ApproveCutover, "Approve the cut-over", summary, &decide("--approve"))
             }
             Condition::CutoverConfirmation => {
                 let has_commit = self.state.repositories(&cutover.policy).any(|one| one.scan.commit.is_some());
-                let merge = if has_commit { " Then merge the scanned edits." } else { "" };
+                let merge =
+                    if has_commit && cutover.commits.is_empty() { " Then merge the scanned edits." } else { "" };
                 let summary = format!("First stop every job that writes {}.{merge}", self.definite_name());
                 let label = "Confirm that the writers are stopped";
                 self.make(NextKind::ConfirmWriters, label, summary, &decide("--confirm"))
@@ -433,7 +445,12 @@ impl StepSubject<'_> {
                 let summary = match (problem, cutover.revert_warning(self.state)) {
                     (Some(problem), _) => format!("Cut-over {number} is held up: {}; {}.", problem.why, problem.next),
                     (None, Some(warning)) => format!("The cut-over of {name} is being reverted: {warning}."),
-                    (None, None) => format!("The cut-over of {name} is under way."),
+                    (None, None) => match SlotView::of(self.state, cutover, self.now) {
+                        Some(slot) if slot.begins_millis > self.now => {
+                            format!("The cut-over of {name} waits for its slot at {}.", shown::time(slot.begins_millis))
+                        }
+                        _ => format!("The cut-over of {name} is under way."),
+                    },
                 };
                 let command = ["cutovers", &number.to_string(), "--wait"];
                 self.make(NextKind::WatchCutover, "Watch the cut-over", summary, &command)

@@ -4,15 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_ledger::cutover::Cutover;
+use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::outage::Resource;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::proposals::{ProposalKind, ProposalState};
+use skein_ledger::repositories::{CodeQuestion, FollowedRepository};
 use skein_ledger::{Migration, State};
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::loss::{LossKind, LossQuestion};
 use skein_model::problem::Code;
 use skein_model::shown;
+use skein_policy::PolicyRepository;
 
 use super::blocking::{self, BlockedTables};
 use crate::api::{Actor, Condition, Filter, NextKind, NextStep, PendingVersion, policy_rejection};
@@ -26,7 +28,7 @@ const REASON_CHARS: usize = 200;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum InboxKind {
-    /// A cut-over needs an approval or a confirmation, or its command fails.
+    /// A cut-over needs an approval or a confirmation, or is held up. Without a `cutover`: the fleet cannot request it.
     Cutover,
     /// Migrations have failed permanently.
     Quarantined,
@@ -51,6 +53,10 @@ pub enum InboxKind {
     Writers,
     /// Probations have ended.
     Retirement,
+    /// A scan of a followed repository has a question about its code.
+    CodeQuestion,
+    /// A followed repository needs a person. With the code `CONNECTION_RESTING`: Skein waits for the forge, and nobody need act.
+    Repository,
 }
 
 impl InboxKind {
@@ -113,9 +119,20 @@ pub struct InboxItem {
     pub blocks: Option<BlockedTables>,
     /// The loss that its tables ask about, added up over them. `POST /v1/policies/{name}/accept` takes its answer.
     pub loss: Option<LossQuestion>,
+    /// The question about code. `POST /v1/policies/{name}/answers` takes its answer.
+    pub question: Option<InboxQuestion>,
     /// Its tables.
     #[serde(skip)]
     pub migrations: Vec<MigrationId>,
+}
+
+/// A question about the code of a followed repository.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct InboxQuestion {
+    /// The repository, as the policy names it.
+    pub repository: String,
+    /// The question.
+    pub question: CodeQuestion,
 }
 
 /// One table of an item.
@@ -147,6 +164,12 @@ impl InboxItem {
         self.kind == InboxKind::Approval && self.example.is_none()
     }
 
+    /// Whether it only tells of a forge's outage, which ends without a person.
+    #[must_use]
+    pub fn waits_for_forge(&self) -> bool {
+        self.kind == InboxKind::Repository && self.code == Some(Code::ConnectionResting)
+    }
+
     /// The condition that it is as urgent as.
     fn rank(&self) -> Condition {
         let has_fix = self.next.as_ref().is_some_and(|step| step.kind == NextKind::ReviewFix);
@@ -154,6 +177,7 @@ impl InboxItem {
             Some(condition) if has_fix => condition.min(Condition::CutoverRuns),
             Some(condition) => condition,
             None if self.is_about_pending_version() => Condition::Approval,
+            None if self.waits_for_forge() => Condition::Published,
             None => Condition::Working,
         }
     }
@@ -175,6 +199,9 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
         items.extend(of_unapplied_policies(state, record, judge.dependants()));
         items.extend(of_newest_version(state, record));
         items.extend(of_proposals(state, record));
+        items.extend(of_repositories(state, record));
+        items.extend(of_questions(state, record));
+        items.extend(of_postponed_cutover(state, record));
     }
     items.iter_mut().filter_map(|item| item.next.as_mut()).for_each(|step| next_step::name_tables(state, step));
     items.sort_by_key(|item| (item.rank(), item.kind, item.since));
@@ -290,7 +317,13 @@ fn summary(judged: &Judgement<'_>, count: u64) -> String {
 
 fn summary_of_cutover(judged: &Judgement<'_>, cutover: &Cutover) -> String {
     let what = match (judged.condition, reason(judged)) {
-        (Condition::CutoverApproval, _) => "waits for an approval".to_owned(),
+        (Condition::CutoverApproval, _) => match &cutover.problem {
+            Some(problem) => format!("waits for a new approval: {}", problem.why),
+            None => "waits for an approval".to_owned(),
+        },
+        (_, Some(cause)) if matches!(cutover.step, CutoverStep::Merge | CutoverStep::MergeBack) => {
+            format!("keeps its writers stopped until its pull requests are merged: {cause}")
+        }
         (Condition::CutoverConfirmation, _) => "waits until its writers are stopped".to_owned(),
         (_, Some(cause)) => format!("is held up: {cause}"),
         (_, None) => format!("is being reverted: {}", cutover.revert_warning(judged.state).unwrap_or_default()),
@@ -395,6 +428,61 @@ fn of_proposals(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
     })
 }
 
+/// One item for each repository that needs a person, and one for all that wait for their forge.
+fn of_repositories(state: &State, record: &PolicyRecord) -> Vec<InboxItem> {
+    let policy = &record.policy.name;
+    let item = |summary: String, since: u64| InboxItem {
+        command: words(&["consumers", "list", "--policy", &policy.0]),
+        ..of_policy(record, InboxKind::Repository, summary, since)
+    };
+    let mut items = Vec::new();
+    let mut outages = Vec::new();
+    for PolicyRepository { name, .. } in record.repositories().iter().flat_map(|all| &all.include) {
+        match state.followed(policy, name) {
+            Some(FollowedRepository { problem: Some(problem), is_outage: true, since_millis, .. }) => {
+                outages.push((*since_millis, problem));
+            }
+            Some(FollowedRepository { problem: Some(problem), since_millis, .. }) => {
+                let summary = format!("Repository {name} needs a person: {}; {}", problem.why, problem.next);
+                items.push(item(summary, *since_millis));
+            }
+            _ => {}
+        }
+    }
+    if let Some((since, problem)) = outages.iter().min_by_key(|(since, _)| *since) {
+        let waiting = shown::counted_as(outages.len() as u64, "repository waits", "repositories wait");
+        let why = shown::shortened(&problem.why, REASON_CHARS);
+        let summary = format!("{waiting} for the forge, and Skein tries again by itself: {why}");
+        items.push(InboxItem { code: Some(Code::ConnectionResting), ..item(summary, *since) });
+    }
+    items
+}
+
+fn of_questions(state: &State, record: &PolicyRecord) -> Vec<InboxItem> {
+    let policy = &record.policy.name;
+    let item = |(repository, question): (&str, &CodeQuestion)| {
+        let summary = format!("A question about {repository}: {}:{}", question.file, question.line);
+        let since = state.followed(policy, repository).map_or(record.applied_at, |followed| followed.since_millis);
+        InboxItem {
+            tables: question.table.is_some().into(),
+            command: words(&["consumers", "list", "--policy", &policy.0]),
+            question: Some(InboxQuestion { repository: repository.to_owned(), question: question.clone() }),
+            ..of_policy(record, InboxKind::CodeQuestion, summary, since)
+        }
+    };
+    state.open_questions(policy).into_iter().map(item).collect()
+}
+
+fn of_postponed_cutover(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
+    let problem = state.cutover_obstacle(&record.policy.name)?;
+    let table = problem.dataset.as_ref().map(|table| format!("{table}: ")).unwrap_or_default();
+    let summary = format!("Skein cannot request the cut-over: {table}{}; {}", problem.why, problem.next);
+    Some(InboxItem {
+        command: words(&["cutover", "--policy", &record.policy.name.0, "--dry-run"]),
+        ..of_policy(record, InboxKind::Cutover, summary, record.applied_at)
+    })
+}
+
 fn of_policy(record: &PolicyRecord, kind: InboxKind, summary: String, since: u64) -> InboxItem {
     InboxItem {
         kind,
@@ -413,6 +501,7 @@ fn of_policy(record: &PolicyRecord, kind: InboxKind, summary: String, since: u64
         next: None,
         blocks: None,
         loss: None,
+        question: None,
         migrations: Vec::new(),
     }
 }

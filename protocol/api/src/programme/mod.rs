@@ -11,7 +11,7 @@ use skein_ledger::{Migration, State};
 
 use crate::stage::is_counted;
 pub use blocking::BlockedTables;
-pub use inbox::{InboxExample, InboxItem, InboxKind, add_plans, waiting};
+pub use inbox::{InboxExample, InboxItem, InboxKind, InboxQuestion, add_plans, waiting};
 pub(crate) use milestones::programme;
 pub use overview::{GridCell, ProgrammeGroup, ProgrammeOverview, StageTotal};
 

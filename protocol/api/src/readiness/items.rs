@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use skein_ledger::consumers::MOVE_WRITERS;
+use skein_ledger::consumers::{MOVE_FOLLOWED_CODE, MOVE_WRITERS};
 use skein_ledger::tasks::{Comparison, Depth};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::connection::Connection;
@@ -81,11 +81,17 @@ impl<'a> ItemChecks<'a> {
         let policy = &self.facts.policy.metadata.name;
         let is_scanned = || migration.is_some_and(|migration| self.scans.cover(migration));
         let unmoved = || migration.map(|migration| self.scans.unmoved(migration)).unwrap_or_default();
+        let is_followed = self.facts.policy.spec.repositories.is_some();
+        let progress = || format!("`skein consumers list --policy {policy}` shows how far it is");
         let moved = |is_left: bool, cure: &str| match (is_left, is_scanned()) {
             (true, _) if unmoved().has_differences => open(format!(
                 "`skein consumers list --policy {policy}` shows the code that is open or gives another result"
             )),
+            (true, _) if is_followed => {
+                open(format!("Skein edits the jobs, and {}. For the rest, {MOVE_FOLLOWED_CODE}", progress()))
+            }
             (true, _) => open(cure),
+            (false, false) if is_followed => unknown(format!("Skein scans the jobs, and {}", progress())),
             (false, false) => unknown(format!("run {}", self.scan_command())),
             (false, true) => None,
         };
@@ -96,6 +102,10 @@ impl<'a> ItemChecks<'a> {
             ReadinessKey::InStep => in_step(migration, table.has_old_rules, policy),
             ReadinessKey::Verified => verified(migration, policy),
             ReadinessKey::ConsumersScanned if is_scanned() => None,
+            ReadinessKey::ConsumersScanned if is_followed => open(format!(
+                "Skein scans the jobs, and {}. `skein inbox` has the files that it does not understand",
+                progress()
+            )),
             ReadinessKey::ConsumersScanned => {
                 let harm = if self.renames {
                     ". Under the old name, an unchanged INSERT OVERWRITE erases partitions"

@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use skein_ledger::Answer;
 use skein_ledger::access::{Rights, Role};
 use skein_ledger::audit::{Action, Head, Record, follows};
+use skein_ledger::consumers::ConsumersReport;
 use skein_ledger::entry::{Entry, Request};
 use skein_ledger::fold::{Fold, Proposal};
 use skein_ledger::members::Seat;
+use skein_ledger::repositories::{CodeChoice, CodeQuestion, RepositoryOutcome, RepositoryReading};
 use skein_ledger::scenario::{NODE, Scenario, opened};
 use skein_ledger::state::State;
 use skein_model::hash::Hash256;
@@ -36,6 +38,23 @@ fn waiting(scenario: &mut Scenario, policy: &str, table: &str) -> (MigrationId, 
     let id = scenario.policy(policy, &[table], |policy| policy.approval_required = true)[0];
     scenario.plan(id, 1, 1);
     (id, scenario.migration(id).plan.as_ref().unwrap().hash)
+}
+
+/// Policy `t` follows `data/etl`, whose scan asks question `q`.
+fn ask_about_code(scenario: &mut Scenario) {
+    let document = r#"{"spec":{"repositories":{"connection":"git","include":[{"name":"data/etl"}]}}}"#;
+    scenario.policy("t", &["e"], |policy| policy.document = document.to_owned());
+    let choices = vec![CodeChoice { label: "Spark".to_owned(), line: "jobs/: spark".to_owned() }];
+    let questions = vec![CodeQuestion { id: "q".to_owned(), choices, ..CodeQuestion::default() }];
+    let reading = RepositoryReading { questions, ..RepositoryReading::default() };
+    let report = ConsumersReport { scan: Some(Default::default()), ..ConsumersReport::default() };
+    let outcome = Box::new(RepositoryOutcome::Read { reading, report });
+    scenario.fact(Entry::RepositoryFollowed {
+        policy: "t".into(),
+        repository: "data/etl".to_owned(),
+        turn: 0,
+        outcome,
+    });
 }
 
 /// The records in the state are linked, from `head` on.
@@ -138,6 +157,16 @@ fn every_change_leaves_a_record_with_its_actor_and_its_reason() {
         ),
         (Action::SignedOut, Entry::SignedOut { session }),
         (Action::RowsRead, Entry::RowsRead { policy: None, subject: "db.a in legacy".to_owned() }),
+        (
+            Action::QuestionAnswered,
+            Entry::CodeQuestionAnswered {
+                policy: "t".into(),
+                repository: "data/etl".to_owned(),
+                question: "q".to_owned(),
+                choice: 0,
+                reason: because(),
+            },
+        ),
     ];
     let tried: BTreeSet<&str> = entries.iter().map(|(action, _)| action.as_str()).chain(recorded_by_chance()).collect();
     assert_eq!(tried, Action::ALL.iter().map(|action| action.as_str()).collect(), "every action is tried");
@@ -146,6 +175,9 @@ fn every_change_leaves_a_record_with_its_actor_and_its_reason() {
             // The other entries exist in the oldest format.
             let seat = Seat { version: Seat::version_of("0", Format::NEWEST), ..Seat::default() };
             scenario.fact(Entry::SessionOpened { node: NODE, session: SessionNo(2), seat });
+        }
+        if action == Action::QuestionAnswered {
+            ask_about_code(&mut scenario);
         }
         let records = left(&mut scenario, entry);
         let [record] = records.as_slice() else { panic!("{action:?}: {records:?}") };

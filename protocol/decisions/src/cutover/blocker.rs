@@ -2,13 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use skein_ledger::consumers::{MOVE_WRITERS, NAMED_PLACES, ScannedRepository, UseStanding, writers_in_words};
+use skein_ledger::consumers::{NAMED_PLACES, ScannedRepository, UseStanding, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::note::NameList;
 use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::shown;
+
+use super::groups::split_group;
+use super::slot;
+use crate::repositories::unread_repository;
 
 /// How a blocker ends, the gravest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,7 +22,7 @@ pub enum BlockerKind {
     NeedsPerson,
     /// The source is gone. A job may create it again, but not once the writers are stopped.
     MissingSource,
-    /// A node, a service or a decision on the policy is awaited. No writer is stopped meanwhile.
+    /// A node, a service, a scan, the slot or a decision on the policy is awaited. No writer is stopped meanwhile.
     Wait,
     /// A scan or a verification since the request has found code that must not run. No writer is stopped meanwhile.
     UnmovedCode,
@@ -32,13 +37,15 @@ pub struct Blocker {
     pub kind: BlockerKind,
     /// The cause and its remedy. It has the table's name as its dataset.
     pub problem: Problem,
+    /// Whether it only waits for the slot or for a repository's scan. A scan that fails has its own item in the inbox.
+    pub is_routine: bool,
 }
 
 impl Blocker {
     /// The blocker of a table in `cutover`, or else of a new request for it.
     #[must_use]
     pub fn of_table(state: &State, table: &Migration, cutover: Option<&Cutover>) -> Option<Self> {
-        let blocker = |kind, problem: Problem| Self { kind, problem: problem.of(&table.dataset) };
+        let blocker = |kind, problem: Problem| Self { kind, problem: problem.of(&table.dataset), is_routine: false };
         let outage = || {
             let problem = state.outage_of(table)?.problem();
             Some(blocker(BlockerKind::Wait, refusal(problem.brief(), &problem.next)))
@@ -68,23 +75,52 @@ impl Blocker {
         })
     }
 
-    /// The gravest blocker among the tables of a cut-over.
+    /// The gravest blocker among the tables of a cut-over, or else that of its code or of the time.
     #[must_use]
-    pub fn of_cutover(state: &State, cutover: &Cutover) -> Option<Self> {
+    pub fn of_cutover(state: &State, cutover: &Cutover, now: u64) -> Option<Self> {
         let blockers = cutover.migrations(state).filter_map(|table| Self::of_table(state, table, Some(cutover)));
-        blockers.min_by_key(|blocker| blocker.kind).or_else(|| Self::of_code(state, cutover))
+        let of_tables = blockers.min_by_key(|blocker| blocker.kind);
+        of_tables.or_else(|| Self::of_code(state, cutover)).or_else(|| Self::of_slot(state, cutover, now))
     }
 
     fn of_code(state: &State, cutover: &Cutover) -> Option<Self> {
-        if cutover.step > CutoverStep::Stop || cutover.stopped_at.is_some() {
+        if cutover.step >= CutoverStep::HandOver {
             return None;
+        }
+        let policy = &cutover.policy;
+        if let Some(problem) = unread_repository(state, policy) {
+            return Some(Self { kind: BlockerKind::Wait, problem, is_routine: true });
+        }
+        if let Some(stopped_at) = cutover.stopped_at {
+            // The code was judged at the stop. Only a followed repository can bring other code before the hand-over.
+            let is_newer = |one: &ScannedRepository| {
+                one.files_since() > stopped_at && state.followed(policy, &one.repository).is_some()
+            };
+            if !state.repositories(policy).any(is_newer) {
+                return None;
+            }
+        } else if let Some(problem) = split_group(state, policy, &cutover.tables) {
+            return Some(Self { kind: BlockerKind::Wait, problem, is_routine: false });
         }
         let mut problem = first_difference(state, &cutover.policy, cutover.migrations(state));
         if problem.is_none() && cutover.settings.checks_writers {
             let writers = state.unmoved_writers(&cutover.policy, &cutover.tables);
-            problem = (!writers.is_empty()).then(|| refusal(writers_in_words(&writers), MOVE_WRITERS));
+            problem =
+                (!writers.is_empty()).then(|| refusal(writers_in_words(&writers), state.advice_for_writers(policy)));
         }
-        Some(Self { kind: BlockerKind::UnmovedCode, problem: problem? })
+        Some(Self { kind: BlockerKind::UnmovedCode, problem: problem?, is_routine: false })
+    }
+
+    fn of_slot(state: &State, cutover: &Cutover, now: u64) -> Option<Self> {
+        if cutover.step > CutoverStep::Stop || cutover.stopped_at.is_some() || slot::is_open(state, cutover, now) {
+            return None;
+        }
+        let next_slot = slot::present_or_next(state, cutover, now);
+        let problem = match &next_slot {
+            Some(next) => refusal(format!("its slot begins at {}", shown::time(next.start)), "wait for the slot"),
+            None => refusal("its policy no longer has a slot", "restore cutover.slot, or end it with --abort"),
+        };
+        Some(Self { kind: BlockerKind::Wait, problem, is_routine: next_slot.is_some() })
     }
 
     /// The decision that people are asked for. Nobody is asked to stop writers for a cut-over that has a blocker.
@@ -128,6 +164,9 @@ pub fn difference_of(state: &State, table: &Migration) -> Option<Problem> {
         return None;
     }
     let why = format!("code gives another result on the new table: {}", NameList::first(NAMED_PLACES, &places));
+    if state.follows_repositories(&table.policy) {
+        return Some(refusal(why, state.advice_for_writers(&table.policy)).of(&table.dataset));
+    }
     let next = "correct it, and run `skein consumers verify` and the scan again. If a rule of the policy is meant to change \
                 the result, add the review that the scan prints";
     Some(refusal(why, next).of(&table.dataset))

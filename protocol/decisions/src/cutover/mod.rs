@@ -1,9 +1,14 @@
 //! Decides the next step of a cut-over from the ledger's state and the time.
 
 pub mod blocker;
+pub mod groups;
 pub mod late;
+pub mod pulls;
 pub mod revert;
+pub mod slot;
 pub mod staging;
+#[cfg(test)]
+mod tests;
 
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::tasks::Comparison;
@@ -29,6 +34,8 @@ pub enum Next {
     Run(&'static str, CutoverStep),
     /// Syncs these tables, unless it has done so within [`sync_millis`].
     Sync(Vec<MigrationId>),
+    /// Records the step once the forges have been asked, and no repository is in its way.
+    AskForges(CutoverStep),
 }
 
 /// The time between two syncs of a table that the last round leaves behind.
@@ -52,7 +59,7 @@ pub fn quiet_poll_at(state: &State, table: &Migration, now: u64) -> Option<u64> 
 pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
     use CutoverStep as S;
     let (tables, settings) = (cutover.migrations(state), cutover.settings);
-    let blocker = Blocker::of_cutover(state, cutover);
+    let blocker = Blocker::of_cutover(state, cutover, now);
     if cutover.step < S::HandOver
         && let Some(why) = reason_to_abort(state, cutover, blocker.as_ref(), now)
     {
@@ -62,6 +69,12 @@ pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
             Some(Problem::new(Code::CutoverFailed, format!("cut-over {}", cutover.number), why, next)),
         );
     }
+    if let Some(repository) = cutover.unapproved_repository(state) {
+        let why = format!("the pull request of {repository} was opened, changed or closed after the approval");
+        let (step, problem) = pulls::after_unapproved_change(cutover, why);
+        return Next::Go(step, Some(problem));
+    }
+    let has_repositories = state.follows_repositories(&cutover.policy);
     let are_done = tables.clone().all(|table| table.task().is_none());
     let go = |is_due: bool, step| if is_due { Next::Go(step, None) } else { Next::Wait };
     let again = |why: String| {
@@ -76,8 +89,26 @@ pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
             let is_approved = cutover.approved_by.len() >= settings.approvals.into();
             go(is_approved && are_done && tables.clone().all(|table| table.phase == Phase::Committed), S::Verify)
         }
+        S::Verify if are_done && (has_repositories || settings.has_slot) => match blocker {
+            None if has_repositories => Next::AskForges(S::Stop),
+            None => Next::Go(S::Stop, None),
+            // The blocker may end after the slot has, and people must still see why that was missed.
+            Some(blocker) if settings.has_slot && slot::is_open(state, cutover, now) => {
+                let problem = Problem { why: blocker.cause(), dataset: None, ..blocker.problem };
+                go_with_new(cutover, problem)
+            }
+            Some(_) => Next::Wait,
+        },
         S::Verify => go(are_done && (blocker.is_none() || !settings.has_command), S::Stop),
         S::Stop if settings.has_command => Next::Run("stop", S::LastRound),
+        S::Stop if !slot::is_open(state, cutover, now) && are_done => {
+            let why = "its slot ended before anybody confirmed that the writers are stopped";
+            let next = "let the writers go on with the old tables until the next slot";
+            Next::Go(
+                S::Verify,
+                Some(Problem::new(Code::CutoverFailed, format!("cut-over {}", cutover.number), why, next)),
+            )
+        }
         S::LastRound | S::Proof if !cutover.is_idle(state) => Next::Wait,
         S::LastRound => {
             let lagging = Vec::from_iter(tables.filter(|table| behind(table) > 0).map(|table| table.id));
@@ -92,19 +123,31 @@ pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
             )
         }
         S::Quiet => go(now >= cutover.since() + settings.quiet_millis && cutover.is_idle(state), S::Proof),
-        S::Proof if cutover.is_proved(state) => Next::Go(S::HandOver, None),
+        S::Proof if cutover.is_proved(state) => match blocker {
+            _ if !has_repositories => Next::Go(S::HandOver, None),
+            None => Next::AskForges(S::HandOver),
+            Some(blocker) if pulls::has_old_proof(cutover, now) => Next::Go(S::LastRound, Some(blocker.problem)),
+            Some(_) => Next::Wait,
+        },
         S::Proof => {
             let mut results = tables.filter_map(|table| Some((&table.dataset, table.verified()?)));
             let found = results.find(|(_, verified)| verified.result != Comparison::Equal);
             again(found.map(|(dataset, verified)| format!("{dataset}: {}", verified.summary)).unwrap_or_default())
         }
-        S::HandOver => go(are_done, if settings.has_command { S::Switch } else { S::Done }),
+        S::HandOver => go(are_done, if cutover.commits.is_empty() { cutover.after_merges() } else { S::Merge }),
+        S::Merge | S::MergeBack => Next::AskForges(cutover.after_merges()),
         S::Switch => Next::Run("switch", S::Done),
         S::Resume => Next::Run("resume", S::Aborted),
         S::Revert => cutover.after_revert(state).map_or(Next::Wait, |step| Next::Go(step, None)),
         S::SwitchBack => Next::Run("revert", S::Done),
         S::Stop | S::Done | S::Aborted | S::Reverted | S::PartlyReverted => Next::Wait,
     }
+}
+
+/// Records a problem of the present step, unless the cut-over has it already.
+fn go_with_new(cutover: &Cutover, mut problem: Problem) -> Next {
+    problem.shorten();
+    if cutover.problem.as_ref() == Some(&problem) { Next::Wait } else { Next::Go(cutover.step, Some(problem)) }
 }
 
 fn behind(table: &Migration) -> u32 {
@@ -119,11 +162,16 @@ fn reason_to_abort(state: &State, cutover: &Cutover, blocker: Option<&Blocker>, 
             tables.clone().any(|table| !cutover.is_last_of(table) || !table.is_published())
         }
         BlockerKind::NeedsPerson => true,
-        BlockerKind::MissingSource => cutover.stopped_at.is_some(),
-        BlockerKind::Wait | BlockerKind::UnmovedCode | BlockerKind::Doubt => false,
+        BlockerKind::MissingSource | BlockerKind::UnmovedCode => cutover.stopped_at.is_some(),
+        BlockerKind::Wait | BlockerKind::Doubt => false,
     };
     if let Some(blocker) = blocker.filter(is_fatal) {
         return Some(blocker.cause());
+    }
+    // The command may have stopped some writers, so they are started again.
+    if cutover.step == CutoverStep::Stop && cutover.settings.has_command && !slot::is_open(state, cutover, now) {
+        let cause = cutover.problem.as_ref().map(|problem| format!(": {}", problem.why)).unwrap_or_default();
+        return Some(format!("its slot ended before the command had stopped the writers{cause}"));
     }
     let timeout = cutover.settings.timeout_millis;
     cutover.waited_millis(now).filter(|waited| *waited > timeout)?;

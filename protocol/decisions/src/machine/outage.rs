@@ -35,7 +35,7 @@ pub fn has_tables(state: &State, connection: &ConnectionName, warehouse: &str) -
 /// The tables that show whether a catalog refuses only `migration`'s. They are followed, so Skein must be allowed to commit to them.
 #[must_use]
 pub fn other_tables(state: &State, migration: &Migration, failure: &Failure) -> Vec<TableName> {
-    if failure.code() != Code::CatalogUnavailable || state.followed().next().is_none() {
+    if failure.code() != Code::CatalogUnavailable || state.followed_tables().next().is_none() {
         return Vec::new();
     }
     // Ids are hashes, so the first tables are a sample of all policies and databases.

@@ -104,6 +104,7 @@ fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
         | Entry::AnomaliesMarked { .. }
         | Entry::ConsumersReported { .. }
         | Entry::UsageReported(_)
+        | Entry::CodeQuestionAnswered { .. }
         | Entry::VersionDecided { .. }
         | Entry::RowsRead { .. }
         | Entry::SignedOut { .. } => *answer == Answer::Applied,
@@ -118,6 +119,7 @@ fn reason(entry: &Entry) -> &str {
         | Entry::Approved { reason, .. }
         | Entry::ProposalDismissed { reason, .. }
         | Entry::AnomaliesMarked { reason, .. }
+        | Entry::CodeQuestionAnswered { reason, .. }
         | Entry::Rejected { reason, .. }
         | Entry::VersionDecided { reason, .. }
         | Entry::Requested { reason, .. }

@@ -17,7 +17,8 @@ pub const EVERY_TEAM: &str = "*";
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConnectionRules {
-    /// The tables that each team may use. Without it, every team may use every table; an empty list allows nothing.
+    /// The tables or repositories that each team may use. Without it, every team may use every table, but no repository. An
+    /// empty list allows nothing.
     pub access: Option<Vec<TableRule>>,
     /// The least that a policy's `spec.approval` must ask for. Each of its keys implies `required`.
     pub approval: Option<RequiredApproval>,
@@ -37,14 +38,24 @@ pub struct CutoverRights {
     pub drop: bool,
 }
 
-/// Tables that some teams may read as sources, or write as targets.
+/// Tables that some teams may read as sources or write as targets, or repositories that they may name.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TableRule {
     /// The teams, or `*` for every team.
     pub teams: Vec<String>,
-    /// Patterns over `database.table`.
+    /// Patterns over `database.table`, for every kind of connection but a forge.
+    #[serde(default)]
     pub tables: Vec<Glob>,
+    /// For a forge: names such as `data/etl`, groups such as `data/*` with their subgroups, or `*` for all.
+    #[serde(default)]
+    pub repositories: Vec<String>,
+}
+
+impl TableRule {
+    fn is_for(&self, team: &str) -> bool {
+        self.teams.iter().any(|named| named == team || named == EVERY_TEAM)
+    }
 }
 
 /// The least that `spec.approval` of a policy must say. Each of the keys implies `required`.
@@ -63,10 +74,7 @@ impl ConnectionRules {
     /// Whether policies of `team` may use `table`.
     #[must_use]
     pub fn allow(&self, team: &str, table: &TableName) -> bool {
-        let fits = |rule: &TableRule| {
-            rule.teams.iter().any(|named| named == team || named == EVERY_TEAM)
-                && rule.tables.iter().any(|glob| glob.matches(table))
-        };
+        let fits = |rule: &TableRule| rule.is_for(team) && rule.tables.iter().any(|glob| glob.matches(table));
         self.access.as_ref().is_none_or(|rules| rules.iter().any(fits))
     }
 
@@ -102,6 +110,38 @@ impl ConnectionRules {
             why,
             &format!("choose another name, or ask an administrator to add it to connections.{connection}.access"),
         ))
+    }
+
+    /// Refuses a team that may use no table at all.
+    ///
+    /// # Errors
+    /// `FORBIDDEN`.
+    pub fn check_team(&self, connection: &ConnectionName, team: &str) -> Result<(), Problem> {
+        let gives_tables = |rule: &TableRule| rule.is_for(team) && !rule.tables.is_empty();
+        if self.access.as_ref().is_none_or(|rules| rules.iter().any(gives_tables)) {
+            return Ok(());
+        }
+        let next =
+            format!("name another connection, or ask an administrator to change connections.{connection}.access");
+        Err(forbidden(&format!("connection {connection}"), format!("its access rules give {team} no table"), &next))
+    }
+
+    /// Refuses a repository that no rule gives to `team`. Forges ignore the case of names, and so do the rules.
+    ///
+    /// # Errors
+    /// `FORBIDDEN`.
+    pub fn check_repository(&self, connection: &ConnectionName, team: &str, repository: &str) -> Result<(), Problem> {
+        let name = repository.to_ascii_lowercase();
+        let rules = self.access.iter().flatten().filter(|rule| rule.is_for(team));
+        for pattern in rules.flat_map(|rule| &rule.repositories) {
+            let pattern = pattern.to_ascii_lowercase();
+            if pattern == name || pattern.strip_suffix('*').is_some_and(|group| name.starts_with(group)) {
+                return Ok(());
+            }
+        }
+        let why = format!("the access rules of connection {connection} do not give this repository to {team}");
+        let next = format!("correct the name, or ask an administrator to add it to connections.{connection}.access");
+        Err(forbidden(&format!("repository {repository}"), why, &next))
     }
 
     /// Refuses a policy that asks for less approval than the connection requires.

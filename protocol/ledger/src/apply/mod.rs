@@ -121,6 +121,7 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
     protection::masks::after_entry(state, stamp, &documents);
     definitions::after_entry(state, stamp, &proposal.entry);
     protection::after_entry(state, stamp, &proposal.entry, &answer);
+    findings::repositories::after_entry(state, &proposal.entry);
     if answer == Answer::Applied {
         versions::after_entry(state, stamp, &proposal.entry);
         outages::after_entry(state, stamp, &proposal.entry);
@@ -205,6 +206,15 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::ConsumersReported { policy, report } => {
             findings::consumers::reported(state, stamp.at_millis, policy, report)
         }
+        Entry::RepositoryFollowed { policy, repository, turn, outcome } => {
+            findings::repositories::followed(state, stamp.at_millis, policy, repository, *turn, outcome)
+        }
+        Entry::CodeQuestionAnswered { policy, repository, question, choice, reason } => {
+            findings::repositories::answered(state, stamp, policy, repository, question, *choice, reason)
+        }
+        Entry::CutoverPostponed { policy, problem } => {
+            Ok(findings::repositories::postponed(state, policy, problem.as_ref()))
+        }
         Entry::Exported { catalog, step } => Ok(exports::stepped(state, (stamp.index, stamp.at_millis), catalog, step)),
         Entry::ProposalDismissed { proposal, reason: _ } => proposals::dismissed(state, stamp, *proposal),
         Entry::PreparationStarted(fences) => Ok(progress::preparation_started(state, stamp, fences)),
@@ -283,8 +293,8 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::CutoverRequested { migrations, settings, reason } => {
             cutovers::requested(state, stamp, migrations, *settings, reason)
         }
-        Entry::CutoverDecided { number, migrations, decision, reason } => {
-            cutovers::decided(state, stamp, (*number, migrations), *decision, reason)
+        Entry::CutoverDecided { number, migrations, decision, reason, commits } => {
+            cutovers::decided(state, stamp, (*number, migrations), *decision, commits, reason)
         }
         Entry::CutoverAdvanced { number, migrations, turn, to, problem } => {
             cutovers::advanced(state, stamp, (*number, migrations), (*turn, *to), problem.as_ref())

@@ -62,6 +62,7 @@ named_enum! {
         /** Late writes were to be copied. */ LateCopyRequested = "late_copy_requested",
         /** Published tables are no longer followed. */ Unfollowed = "unfollowed",
         /** Rows of a table were shown. */ RowsRead = "rows_read",
+        /** A question about code was answered. */ QuestionAnswered = "question_answered",
     }
 }
 

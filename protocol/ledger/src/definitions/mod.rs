@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use skein_model::connection::StorageIdentity;
 use skein_model::ids::{ConnectionName, NodeId, SessionNo};
-use skein_policy::Policy;
+use skein_policy::{Policy, Repositories};
 
 use crate::members::{Member, Standing};
 pub use settings::{DifferentKey, SharedSettings};
@@ -30,7 +30,7 @@ pub enum Shared {
 }
 
 impl Shared {
-    /// The connections and keys that a policy names.
+    /// The connections and keys that a policy's tables need.
     #[must_use]
     pub fn of_policy(policy: &Policy) -> BTreeSet<Self> {
         let spec = &policy.spec;
@@ -44,6 +44,13 @@ impl Shared {
             all.extend(masked.chain(computed).map(|key| Self::MaskingKey(key.to_owned())));
         }
         all
+    }
+
+    /// The forge and the engine of a policy's repositories. They are not in [`Self::of_policy`], so that no table waits for them.
+    #[must_use]
+    pub fn of_repositories(repositories: &Repositories) -> BTreeSet<Self> {
+        let engine = repositories.verify.iter().map(|verify| &verify.connection);
+        engine.chain([&repositories.connection]).cloned().map(Self::Connection).collect()
     }
 }
 

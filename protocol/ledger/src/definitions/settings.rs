@@ -8,9 +8,9 @@ use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
 use skein_model::connection::{
-    Connection, ENDPOINTS, GlueCatalog, GlueSource, Hadoop, HdfsPlace, HiveCatalog, HiveFiles, HiveMetastore,
-    HiveServer2, HiveVersion, IcebergTarget, MovedLocation, PostgresCatalog, RestCatalog, StorageOptions, ZoneOfTables,
-    in_store, storage_option,
+    Connection, ENDPOINTS, ForgeConnection, GlueCatalog, GlueSource, Hadoop, HdfsPlace, HiveCatalog, HiveFiles,
+    HiveMetastore, HiveServer2, HiveVersion, IcebergTarget, MovedLocation, PostgresCatalog, RestCatalog,
+    StorageOptions, ZoneOfTables, in_store, storage_option,
 };
 use skein_model::glob::Glob;
 use skein_model::hash::Hash256;
@@ -62,6 +62,9 @@ impl SharedSettings {
             Connection::Iceberg(iceberg) => settings.add_iceberg(iceberg),
             Connection::HiveServer2(server) => settings.add_server(server),
             Connection::Glue(glue) => settings.add_glue_source(glue),
+            Connection::GitHub(forge) | Connection::GitLab(forge) | Connection::Gitea(forge) => {
+                settings.add_forge(forge)
+            }
         }
         if let Some(glue) = connection.glue() {
             settings.add_glue(&glue, connection.storage());
@@ -337,6 +340,12 @@ impl SharedSettings {
         }
     }
 
+    fn add_forge(&mut self, forge: &ForgeConnection) {
+        let ForgeConnection { url, token: _, ca_file: _, author } = forge;
+        self.set("url", address(url));
+        self.set_some("author", author.as_deref().map(fingerprint));
+    }
+
     fn add_hadoop(&mut self, hadoop: &Hadoop, places: &[String]) {
         let Hadoop {
             conf_dir: _,
@@ -374,9 +383,10 @@ impl SharedSettings {
         let ConnectionRules { access, approval, cutover } = rules;
         if let Some(access) = access {
             let mut grants = Vec::new();
-            for TableRule { teams, tables } in access {
+            for TableRule { teams, tables, repositories } in access {
                 for team in teams {
                     grants.extend(tables.iter().map(|table| format!("{team} uses {table}")));
+                    grants.extend(repositories.iter().map(|name| format!("{team} names {name}")));
                 }
             }
             self.set("access", fingerprint(&unordered(grants)));

@@ -15,6 +15,7 @@ use super::following::{Lag, RecordedRound};
 use super::members::{Seat, pool::PoolLimits, pool::PoolTarget};
 use super::outbox::{QueuedMessage, Topic};
 use super::protected::Protection;
+use super::repositories::RepositoryOutcome;
 use super::tasks::{Task, TaskEnd};
 use super::views::{Audience, ViewId};
 
@@ -488,6 +489,8 @@ pub enum Entry {
         /// What.
         decision: CutoverDecision,
         reason: String,
+        /// In an approval: the head of each open pull request as the approver saw it, by repository.
+        commits: std::collections::BTreeMap<String, String>,
     },
     /// The leader moves a cut-over on.
     CutoverAdvanced {
@@ -510,11 +513,7 @@ pub enum Entry {
         replaces: Option<u64>,
     },
     /// A person does not want a proposal.
-    ProposalDismissed {
-        /// Its number.
-        proposal: u64,
-        reason: String,
-    },
+    ProposalDismissed { proposal: u64, reason: String },
     /// A person says whether anomalies of a table are expected.
     AnomaliesMarked {
         /// Its migration.
@@ -533,22 +532,11 @@ pub enum Entry {
         step: super::exports::ExportStep,
     },
     /// A receiver refuses a message for good.
-    MessageRefused {
-        /// Which.
-        message: Hash256,
-    },
+    MessageRefused { message: Hash256 },
     /// A scan tells which code uses a policy's tables.
-    ConsumersReported {
-        /// The policy.
-        policy: skein_model::ids::PolicyName,
-        /// What it found.
-        report: crate::consumers::ConsumersReport,
-    },
+    ConsumersReported { policy: PolicyName, report: crate::consumers::ConsumersReport },
     /// An assessment has counted whole databases.
-    Assessed {
-        /// Their totals.
-        databases: Vec<crate::assessed::AssessedDatabase>,
-    },
+    Assessed { databases: Vec<crate::assessed::AssessedDatabase> },
     /// A comparison has come to its verdict.
     Compared {
         fence: Fence,
@@ -596,4 +584,10 @@ pub enum Entry {
         given_up: std::collections::BTreeMap<MigrationId, super::tasks::GivenUp>,
         reason: String,
     },
+    /// A node has polled or scanned a repository. It is refused unless `turn` is that of the repository's record.
+    RepositoryFollowed { policy: PolicyName, repository: String, turn: u64, outcome: Box<RepositoryOutcome> },
+    /// A person answers the question with this id. `choice` is an index into its choices.
+    CodeQuestionAnswered { policy: PolicyName, repository: String, question: String, choice: u32, reason: String },
+    /// The fleet cannot request the cut-over for a policy's slot, or can again.
+    CutoverPostponed { policy: PolicyName, problem: Option<Problem> },
 }

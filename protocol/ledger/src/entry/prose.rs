@@ -5,6 +5,7 @@ use skein_model::problem::{Problem, shorten};
 use super::Entry;
 use crate::exports::ExportStep;
 use crate::outage::OutageChange;
+use crate::repositories::RepositoryOutcome;
 use crate::tasks::TaskEnd;
 
 impl Entry {
@@ -18,7 +19,14 @@ impl Entry {
             | Self::WithdrawRefused { problem, .. }
             | Self::WrittenLate { problem, .. } => problem.shorten(),
             Self::Outage(_, OutageChange::Met { cause, .. }) => cause.problem.shorten(),
-            Self::CutoverAdvanced { problem, .. } => problem.iter_mut().for_each(Problem::shorten),
+            Self::CutoverAdvanced { problem, .. } | Self::CutoverPostponed { problem, .. } => {
+                problem.iter_mut().for_each(Problem::shorten);
+            }
+            Self::RepositoryFollowed { outcome, .. } => match &mut **outcome {
+                RepositoryOutcome::Read { reading, .. } => reading.refusal.iter_mut().for_each(Problem::shorten),
+                RepositoryOutcome::Failed { problem, .. } => problem.shorten(),
+                RepositoryOutcome::Recovered => {}
+            },
             Self::RoundOpened { lag, .. } | Self::LagChanged { lag, .. } => {
                 lag.problem.iter_mut().for_each(|problem| problem.shorten());
             }

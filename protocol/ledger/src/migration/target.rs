@@ -188,7 +188,8 @@ impl Migration {
     }
 
     /// Whether the present plan gives the table other rules. Every round of an upsert calls its rules new.
-    pub(crate) fn plans_new_rules(&self) -> bool {
+    #[must_use]
+    pub fn plans_new_rules(&self) -> bool {
         let rules = self.plan.as_ref().and_then(|plan| plan.rules.as_ref());
         rules.is_some_and(|rules| rules.are_new) && !self.is_change()
     }

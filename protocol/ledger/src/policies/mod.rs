@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, NodeId, TableName};
 use skein_model::problem::{Code, Problem};
-use skein_policy::{Approval, Approver, KeyChange, Witness};
+use skein_policy::{Approval, Approver, KeyChange, Repositories, Slot, Witness};
 
 use self::versions::PolicyVersion;
 use super::access::Approval as GivenApproval;
@@ -61,7 +61,7 @@ pub struct PolicyRecord {
     /// Every version, the oldest first.
     pub versions: Vec<PolicyVersion>,
     #[serde(skip)]
-    pub(crate) needs: CachedNeeds,
+    pub(crate) cached: CachedParts,
 }
 
 /// A version of a policy that waits for its approval, or was rejected.
@@ -107,26 +107,48 @@ pub struct VersionRejection {
 
 /// Follows from the policy's document, so it is neither stored nor compared.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct CachedNeeds(OnceLock<BTreeSet<Shared>>);
+pub(crate) struct CachedParts {
+    needs: OnceLock<BTreeSet<Shared>>,
+    repositories: OnceLock<Option<Repositories>>,
+    slot: OnceLock<Option<Slot>>,
+}
 
-impl PartialEq for CachedNeeds {
+impl PartialEq for CachedParts {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for CachedNeeds {}
+impl Eq for CachedParts {}
 
 impl PolicyRecord {
     /// The connections and masking keys that a node needs for this policy's tables.
     pub fn needs(&self) -> &BTreeSet<Shared> {
-        self.needs.0.get_or_init(|| {
+        self.cached.needs.get_or_init(|| {
             let mut needs = needs_of(&self.policy);
             if let Some(pending) = self.planned_under() {
                 needs.extend(needs_of(&pending.policy));
             }
             needs
         })
+    }
+
+    /// [`Self::needs`], and the forge and the engine that a node needs to follow the repositories or to merge their pull requests.
+    #[must_use]
+    pub fn repository_needs(&self) -> BTreeSet<Shared> {
+        let mut needs = self.needs().clone();
+        needs.extend(self.repositories().into_iter().flat_map(Shared::of_repositories));
+        needs
+    }
+
+    /// The repositories of the version in force.
+    pub fn repositories(&self) -> Option<&Repositories> {
+        self.cached.repositories.get_or_init(|| skein_policy::repositories_of_document(&self.policy.document)).as_ref()
+    }
+
+    /// The cut-over's slot in the version in force.
+    pub fn slot(&self) -> Option<&Slot> {
+        self.cached.slot.get_or_init(|| skein_policy::slot_of_document(&self.policy.document)).as_ref()
     }
 
     /// The version that waits for its approval.

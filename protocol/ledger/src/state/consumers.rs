@@ -6,7 +6,10 @@ use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 
 use super::State;
 use crate::Migration;
-use crate::consumers::{RepositoryScan, ScannedRepository, StatementResults, UseStanding, VIEWS_REPOSITORY};
+use crate::consumers::{
+    MOVE_FOLLOWED_CODE, MOVE_WRITERS, RepositoryScan, ScannedRepository, StatementResults, UseStanding,
+    VIEWS_REPOSITORY,
+};
 use crate::usage::UsageImport;
 
 impl State {
@@ -85,6 +88,18 @@ impl State {
             }
         }
         writers
+    }
+
+    /// Whether the fleet scans and edits the policy's code itself.
+    #[must_use]
+    pub fn follows_repositories(&self, policy: &PolicyName) -> bool {
+        self.policies().get(policy).is_some_and(|record| record.repositories().is_some())
+    }
+
+    /// The advice for a policy's writers that have not moved.
+    #[must_use]
+    pub fn advice_for_writers(&self, policy: &PolicyName) -> &'static str {
+        if self.follows_repositories(policy) { MOVE_FOLLOWED_CODE } else { MOVE_WRITERS }
     }
 
     /// The readers and writers of a migration's source that have not moved.

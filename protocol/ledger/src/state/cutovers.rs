@@ -6,6 +6,7 @@ use skein_model::defects::{self, Defect};
 use skein_model::ids::PolicyName;
 
 use super::State;
+use crate::consumers::PullState;
 use crate::cutover::{Cutover, CutoverStep};
 use crate::tasks::{Comparison, Depth};
 use crate::{Migration, Phase};
@@ -37,6 +38,22 @@ impl Cutover {
             reverted if reverted == self.tables.len() => CutoverStep::Reverted,
             _ => CutoverStep::PartlyReverted,
         }
+    }
+
+    /// A repository whose pull request was opened, changed or closed since the approval. An early merge keeps the approval.
+    #[must_use]
+    pub fn unapproved_repository(&self, state: &State) -> Option<String> {
+        let has_no_approval = self.step == CutoverStep::Approval && self.approved_by.is_empty();
+        if has_no_approval || self.step >= CutoverStep::HandOver {
+            return None;
+        }
+        let open = state.reviewed_commits(&self.policy);
+        let is_merged = |repository: &str| {
+            let reading = state.followed(&self.policy, repository).and_then(|followed| followed.reading.as_ref());
+            reading.and_then(|reading| reading.pull.as_ref()).is_some_and(|pull| pull.state == PullState::Merged)
+        };
+        let mut repositories = open.keys().chain(self.commits.keys());
+        repositories.find(|name| open.get(*name) != self.commits.get(*name) && !is_merged(name)).cloned()
     }
 
     /// How many rounds its tables have had.

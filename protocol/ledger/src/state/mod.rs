@@ -9,6 +9,7 @@ mod identity;
 mod indexed;
 mod outages;
 mod proposals;
+mod repositories;
 mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -104,6 +105,10 @@ pub struct State {
     pub(super) definitions: Definitions,
     /// The sources that masks and rejections protect.
     pub(super) protections: Protections,
+    /// The repositories that the fleet follows, by policy and name.
+    pub(super) followed: BTreeMap<PolicyName, BTreeMap<String, crate::repositories::FollowedRepository>>,
+    /// Why the fleet cannot request a cut-over for a policy's slot.
+    pub(super) cutover_obstacles: BTreeMap<PolicyName, skein_model::problem::Problem>,
     /// Counts and indexes. They follow from the migrations and have no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,

@@ -5,6 +5,7 @@
 
 mod abilities;
 mod check;
+mod forge;
 mod glue;
 mod hadoop;
 mod hive_version;
@@ -26,10 +27,11 @@ use serde_with::skip_serializing_none;
 
 use crate::glob::Glob;
 use crate::ids::ConnectionName;
-use crate::secret::Secret;
+use crate::secret::{Secret, Secrets};
 use crate::time::zone::Zone;
 pub use abilities::{Ability, CatalogAbilities, HostedCatalog};
 pub use check::{CheckOptions, CheckResult, CheckStep};
+pub use forge::{ForgeConnection, ForgeKind};
 pub use glue::{GlueCatalog, GlueSource, is_region};
 pub use hadoop::{Hadoop, HdfsPlace};
 pub use hive_version::{HiveVersion, NotAHiveVersion};
@@ -44,6 +46,12 @@ pub use writer_zone::{WriterZones, ZoneOfTables};
 
 /// All connections of a node, by name.
 pub type Connections = BTreeMap<ConnectionName, Connection>;
+
+/// The tokens of all forges.
+#[must_use]
+pub fn forge_tokens(connections: &Connections) -> Secrets {
+    Secrets::new(connections.values().filter_map(Connection::forge).map(|(_, forge)| forge.token.expose()))
+}
 
 /// One connection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -61,6 +69,14 @@ pub enum Connection {
     HiveServer2(HiveServer2),
     /// A source whose Hive tables are registered in AWS Glue.
     Glue(GlueSource),
+    /// GitHub, for a policy's `repositories`.
+    #[serde(rename = "github")]
+    GitHub(ForgeConnection),
+    /// GitLab, for a policy's `repositories`.
+    #[serde(rename = "gitlab")]
+    GitLab(ForgeConnection),
+    /// Gitea or Forgejo, for a policy's `repositories`.
+    Gitea(ForgeConnection),
 }
 
 /// A folder of databases (`NAME.db/`), tables and partitions (`key=value/`).
@@ -374,7 +390,7 @@ impl Connection {
                 let others = iceberg.allowed_roots.iter().chain(&iceberg.tables_at).chain(&iceberg.scratch);
                 warehouse.into_iter().chain(others).cloned().collect()
             }
-            Self::HiveServer2(_) => Vec::new(),
+            Self::HiveServer2(_) | Self::GitHub(_) | Self::GitLab(_) | Self::Gitea(_) => Vec::new(),
         }
     }
 
@@ -399,7 +415,7 @@ impl Connection {
     pub fn hadoop(&self) -> &Hadoop {
         static NONE: LazyLock<Hadoop> = LazyLock::new(Hadoop::default);
         match self {
-            Self::Glue(_) => &NONE,
+            Self::Glue(_) | Self::GitHub(_) | Self::GitLab(_) | Self::Gitea(_) => &NONE,
             Self::HiveFiles(hive) => &hive.hadoop,
             Self::HiveMetastore(metastore) => &metastore.hadoop,
             Self::Iceberg(iceberg) => &iceberg.hadoop,
@@ -413,7 +429,7 @@ impl Connection {
         match self {
             Self::HiveMetastore(metastore) => Some(metastore.service()),
             Self::Iceberg(iceberg) => iceberg.hive.as_ref().map(|hive| hive.service(&iceberg.hadoop.kerberos)),
-            Self::HiveFiles(_) | Self::HiveServer2(_) | Self::Glue(_) => None,
+            _ => None,
         }
     }
 
@@ -423,6 +439,23 @@ impl Connection {
         match self {
             Self::Glue(source) => Some(source.catalog()),
             Self::Iceberg(iceberg) => iceberg.glue.clone(),
+            _ => None,
+        }
+    }
+
+    /// Whether it is a source or a target, and not an engine or a forge.
+    #[must_use]
+    pub fn has_tables(&self) -> bool {
+        matches!(self, Self::HiveFiles(_) | Self::HiveMetastore(_) | Self::Glue(_) | Self::Iceberg(_))
+    }
+
+    /// Its software and settings, if it is a forge.
+    #[must_use]
+    pub fn forge(&self) -> Option<(ForgeKind, &ForgeConnection)> {
+        match self {
+            Self::GitHub(forge) => Some((ForgeKind::GitHub, forge)),
+            Self::GitLab(forge) => Some((ForgeKind::GitLab, forge)),
+            Self::Gitea(forge) => Some((ForgeKind::Gitea, forge)),
             _ => None,
         }
     }
@@ -442,7 +475,7 @@ impl Connection {
             Self::HiveMetastore(metastore) => &metastore.storage,
             Self::Glue(glue) => &glue.storage,
             Self::Iceberg(iceberg) => &iceberg.storage,
-            Self::HiveServer2(_) => &NONE,
+            Self::HiveServer2(_) | Self::GitHub(_) | Self::GitLab(_) | Self::Gitea(_) => &NONE,
         }
     }
 
@@ -453,6 +486,9 @@ impl Connection {
             |name: &str| ["key", "secret", "token", "password", "credential", "sas"].iter().any(|of| name.contains(of));
         let stores =
             self.storage().iter().filter(|(name, _)| is_secret(&name.to_ascii_lowercase())).map(|(_, value)| value);
+        if let Some((_, forge)) = self.forge() {
+            return vec![forge.token.expose()];
+        }
         if let Self::HiveServer2(server) = self {
             return server.password.iter().map(Secret::expose).collect();
         }
@@ -483,6 +519,9 @@ impl Connection {
             Self::Iceberg(_) => "iceberg",
             Self::HiveServer2(_) => "hiveserver2",
             Self::Glue(_) => "glue",
+            Self::GitHub(_) => "github",
+            Self::GitLab(_) => "gitlab",
+            Self::Gitea(_) => "gitea",
         }
     }
 }

@@ -12,7 +12,7 @@ use super::of_policy::{SAYING, part, without, written};
 use super::write::Layout;
 use crate::changes::{path_of, with_defaults};
 use crate::yaml::decode::Decode as _;
-use crate::{CutoverRules, Follow, Policy, SparkEngine, Verify, Witness};
+use crate::{CutoverRules, Follow, Policy, Repositories, SparkEngine, Verify, Witness};
 
 /// The keys that name an item of a list. The first that an item has counts.
 const NAMING_KEYS: [&str; 4] = ["datasets", "column", "from", "name"];
@@ -62,6 +62,7 @@ fn shortest(document: &str) -> Json {
         ("/spec/follow", json!(Follow::blank())),
         ("/spec/verify", json!(Verify::blank())),
         ("/spec/cutover", json!(CutoverRules::blank())),
+        ("/spec/repositories", json!(Repositories::blank())),
         ("/spec/spark", json!(SparkEngine::blank())),
         ("/spec/validate/witness", json!(Witness::blank())),
     ] {

@@ -53,11 +53,11 @@ enum Part {
 /// Keys in the order in which documents have them; others go behind them.
 const ORDER: &str = "\
 apiVersion kind metadata spec datasets extends without connection name baseVersion owner labels description source target strategy spark filter clean schema \
-exceptions validate rejects examples follow verify cutover agent approval run include exclude read partitioning sortBy formatVersion fileSize \
+exceptions validate rejects examples follow verify repositories cutover agent approval run include exclude read partitioning sortBy formatVersion fileSize \
 zstdLevel distinctCounts tableProperties add rename drop cast describe compute types in out from to rule column transform direction nulls type format \
 default doc key orderBy eachBatch final checks rows sql tolerances onDifference ifExists upsert ifMissing required by count notBySubmitter \
 maxRemovedPercent priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent compactAt recreated \
-stop quiet timeout probation require";
+stop quiet timeout probation require merge slot days at length zone";
 
 impl Default for Draft {
     /// A document that says nothing.

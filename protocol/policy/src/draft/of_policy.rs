@@ -19,7 +19,7 @@ const USUAL: [(&str, &str); 8] = [
 /// Lists that say something by being empty.
 pub(super) const SAYING: [&str; 3] = ["orderBy", "eachBatch", "require"];
 /// Mappings whose keys are people's own.
-const NAMED: [&str; 4] = ["labels", "tableProperties", "in", "out"];
+const NAMED: [&str; 5] = ["labels", "tableProperties", "variables", "in", "out"];
 /// Sections of which a blank document has everything that is meant where nothing is said.
 const SECTIONS: [&str; 5] = ["schema", "validate", "approval", "run", "target"];
 

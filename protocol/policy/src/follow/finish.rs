@@ -1,6 +1,7 @@
 //! The parts of a policy about the end of a migration: scheduled verifications, and the cut-over.
 
 use super::HOUR;
+use super::slot::Slot;
 use crate::quantity::TimeLimit;
 use crate::yaml::section::section;
 use crate::yaml::values::choice;
@@ -36,6 +37,12 @@ section! {
         /// The items of a table's readiness that must be met before its cut-over begins. The others only warn. By default
         /// they are `views`, `timestamps` and `external`, and also `writersMoved` if the policy has a mask or `rename`.
         require: Option<Vec<ReadinessKey>> = optional(),
+        /// Whether Skein merges the approved pull requests while the writers are stopped. It needs `repositories`. Without it,
+        /// the writers stay stopped until people have merged them.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        merge: bool = or_default(),
+        /// The times at which the writers may be stopped; by default any time.
+        slot: Option<Slot> = optional(),
     }
 }
 

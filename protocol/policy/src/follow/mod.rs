@@ -1,6 +1,8 @@
 //! The part of a policy that keeps published tables equal to their sources.
 
 pub(super) mod finish;
+pub(super) mod repositories;
+pub(super) mod slot;
 
 use super::quantity::{Percent, TimeLimit};
 use super::yaml::section::section;

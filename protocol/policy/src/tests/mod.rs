@@ -4,6 +4,7 @@ mod broken;
 mod exceptions;
 mod meaning;
 mod mutations;
+mod repositories;
 mod shipped;
 
 /// A document that says what must be said, with `spec` lines (indented by two) behind it.

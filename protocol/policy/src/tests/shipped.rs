@@ -66,7 +66,7 @@ fn the_complete_examples_use_every_key_of_the_schema() {
     }
     let text = examples.concat();
     // Labels, properties of tables and the rows of examples have keys of their own.
-    for key in ["wave", "tier", "gc.enabled", "domain", "title", "country", "plays"] {
+    for key in ["wave", "tier", "gc.enabled", "domain", "title", "country", "plays", "db"] {
         used.remove(key);
     }
     // No policy is written with the base of an edit.

@@ -3,6 +3,11 @@
 use std::sync::LazyLock;
 
 use serde_json::{Value, json};
+use skein_consumers::delivery::Forge;
+use skein_decisions::consumers::{ForgeFailure, NewPull};
+use skein_ledger::consumers::PullState;
+use skein_model::connection::{ForgeConnection, ForgeKind};
+use skein_model::secret::Secret;
 use skein_tests::{Node, Service, sized};
 
 use super::{WRITER, await_writers, migrated, shell};
@@ -122,6 +127,54 @@ fn a_pull_request_is_a_draft_except_while_its_tables_are_cut_over_and_its_branch
     assert_eq!(drafts(), [false; 3]);
     node.cli.run(&["cutover", "--policy", "music", "--revert", "--yes"]).ended_with(0);
     assert_eq!(drafts(), [true; 3]);
+}
+
+#[test]
+#[ignore = "needs Gitea: run `tests/run forges`"]
+fn an_administrators_token_merges_only_the_approved_head_and_passes_no_protection() {
+    for (kind, front) in [(ForgeKind::Gitea, "url"), (ForgeKind::GitHub, "front"), (ForgeKind::GitLab, "front")] {
+        repositories(front, &format!("merge-{kind:?}"), 1);
+        let name = format!("merge-{kind:?}0");
+        let api = |method: &str, path: &str, body: Value| call(method, &format!("repos/team/{name}/{path}"), &body);
+        let token = Secret::new(GITEA.text("token"));
+        let connection = ForgeConnection { url: GITEA.text(front).to_owned(), token, ca_file: None, author: None };
+        let (forge, repository) = Forge::of_connection(kind, &connection, &format!("team/{name}")).unwrap();
+        let heads = || forge.heads(&repository, None, "skein/a").unwrap();
+        assert_eq!(heads().1.branch, None);
+        api("POST", "contents/new.sql", json!({ "content": "eA==", "new_branch": "skein/a" }));
+        let (base, before) = heads();
+        let head = before.branch.unwrap();
+        let title = "Move".to_owned();
+        let pull = NewPull { base, branch: "skein/a".to_owned(), title, description: String::new(), is_draft: true };
+        skein_tests::until("the front's rate limit is over", || {
+            let opened = forge.open(&repository, &pull).map_err(|error| forge.failure(&error));
+            assert!(!matches!(opened, Err(ForgeFailure::Refused { .. })), "{opened:?}");
+            opened.ok()
+        });
+        let status = |draft| forge.status(&repository, "skein/a", draft).unwrap().unwrap();
+        let refuses = |words: &str| {
+            let obstacle = status(None).obstacle.unwrap();
+            assert!(obstacle.contains(words), "{kind:?}: {obstacle}");
+            assert!(forge.merge(&repository, 1, &head).unwrap_err().to_string().ends_with(&obstacle));
+        };
+        refuses("draft");
+        skein_tests::until("it is ready", || forge.status(&repository, "skein/a", Some(false)).ok());
+        api("POST", &format!("statuses/{head}"), json!({ "context": "ci", "state": "failure" }));
+        refuses(if kind == ForgeKind::GitLab { "pipeline" } else { "check" });
+        api("POST", &format!("statuses/{head}"), json!({ "context": "ci", "state": "success" }));
+        api("POST", "branch_protections", json!({ "rule_name": "trunk", "required_approvals": 1 }));
+        refuses("required");
+        api("DELETE", "branch_protections/trunk", Value::Null);
+        assert_eq!(status(None).obstacle, None);
+        assert!(forge.merge(&repository, 1, &before.base).is_err());
+        assert_eq!(heads().1.base, before.base);
+
+        forge.merge(&repository, 1, &head).unwrap();
+        forge.merge(&repository, 1, &head).unwrap();
+        let merged = status(Some(true));
+        assert_eq!((merged.pull.state, merged.head, merged.obstacle), (PullState::Merged, head, None));
+        assert_ne!(heads().1.base, before.base);
+    }
 }
 
 #[test]

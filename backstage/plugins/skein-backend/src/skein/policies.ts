@@ -114,6 +114,7 @@ async function readPlans(input: Readable): Promise<Plans> {
         script,
         undo,
         diff: dataset.diff,
+        downstream: dataset.downstream,
       });
     }
   }

@@ -6,6 +6,7 @@ import { time } from '../parts/format';
 import { Prose, Rows } from '../parts/layout';
 import { ProblemAlert } from '../parts/problems';
 import styles from '../parts/styles.module.css';
+import { ApproveCutover, SlotAndPulls } from './ApproveCutover';
 import { Ask } from './Confirm';
 import { ConfirmWriters, ScannedCode } from './ScannedCode';
 
@@ -16,7 +17,7 @@ const DECISIONS: Record<CutoverDecision, [string, string]> = {
   ],
   confirm: [
     'Confirm',
-    'You confirm that the writers are stopped, or that the work of the failing command was done by hand.',
+    'You confirm that the writers are stopped, that the code is merged, or that the work of the failing command was done by hand.',
   ],
   abort: ['Give up', 'No table is cut over. The writers go on with the old tables.'],
 };
@@ -30,7 +31,9 @@ const DECISION_OF: Partial<Record<NextKind, CutoverDecision>> = {
 export function CutoverProgress({ cutover, offered }: { cutover: CutoverView; offered?: NextKind }): JSX.Element {
   const rights = useRights();
   const { number, team } = cutover;
-  const [isConfirming, setConfirming] = useState(false);
+  const [asked, setAsked] = useState<CutoverDecision>();
+  // These two decisions rely on the code, so their dialogs show it.
+  const CodeDialog = asked === 'approve' ? ApproveCutover : ConfirmWriters;
   return (
     <>
       <Text as="p" weight="bold" role="status">
@@ -41,9 +44,9 @@ export function CutoverProgress({ cutover, offered }: { cutover: CutoverView; of
           .filter(decision => decision in DECISIONS && decision !== (offered && DECISION_OF[offered]))
           .filter(decision => rights.may(decision === 'approve' ? 'approve' : 'resume', team))
           .map(decision =>
-            decision === 'confirm' && cutover.step === 'stop' ? (
-              <Button key={decision} variant="secondary" onPress={() => setConfirming(true)}>
-                {DECISIONS.confirm[0]}
+            decision === 'approve' || (decision === 'confirm' && cutover.step === 'stop') ? (
+              <Button key={decision} variant="secondary" onPress={() => setAsked(decision)}>
+                {DECISIONS[decision][0]}
               </Button>
             ) : (
               <Ask
@@ -58,12 +61,13 @@ export function CutoverProgress({ cutover, offered }: { cutover: CutoverView; of
             ),
           )}
       </div>
-      {isConfirming && (
-        <ConfirmWriters number={number} verb={DECISIONS.confirm[0]} onClose={() => setConfirming(false)}>
-          <Text as="p">{DECISIONS.confirm[1]}</Text>
-        </ConfirmWriters>
+      {asked && (
+        <CodeDialog number={number} verb={DECISIONS[asked][0]} onClose={() => setAsked(undefined)}>
+          <Text as="p">{DECISIONS[asked][1]}</Text>
+        </CodeDialog>
       )}
       {cutover.problem && <ProblemAlert problem={cutover.problem} />}
+      <SlotAndPulls cutover={cutover} />
       <CutoverSteps cutover={cutover} />
       <ScannedCode scans={cutover.scans} />
     </>

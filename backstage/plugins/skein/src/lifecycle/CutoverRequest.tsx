@@ -4,6 +4,7 @@ import { type ReactNode, useState } from 'react';
 import { useRead } from '../api/hooks';
 import { Disclosure, Rows } from '../parts/layout';
 import { Await, ProblemAlert } from '../parts/problems';
+import { SlotAndPulls } from './ApproveCutover';
 import { Confirm } from './Confirm';
 import { CutoverSteps } from './CutoverProgress';
 import { Readiness } from './Readiness';
@@ -31,6 +32,7 @@ export function CutoverRequest({ migrations, onClose, children }: Props): JSX.El
           <>
             {cutover.problem && <ProblemAlert problem={cutover.problem} />}
             <Readiness items={cutover.readiness} />
+            <SlotAndPulls cutover={cutover} />
             <Disclosure title="Steps and tables" startsOpen={!children}>
               <CutoverSteps cutover={cutover} />
             </Disclosure>

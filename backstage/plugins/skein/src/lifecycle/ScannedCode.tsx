@@ -1,4 +1,4 @@
-// The scanned commits on which a cut-over relies. Skein's node reaches no repository, so a person confirms them.
+// The scanned commits on which a cut-over relies, and their confirmation by a person.
 import { Checkbox } from '@backstage/ui';
 import type { CutoverView, JudgedScan } from '@skein/backstage-plugin-common';
 import { type ReactNode, useState } from 'react';
@@ -12,9 +12,9 @@ export function ScannedCode({ scans }: { scans: JudgedScan[] }): JSX.Element | n
   return <Rows title="Scanned code" heads={['Repository']} rows={scans.map(scan => [scan.summary])} />;
 }
 
-/** The question about the commits, and the fields of the request once it is answered. */
+/** The question about the commits, and the fields of the request once it is answered. The fleet checks followed repositories itself. */
 export function useCommits(scans: JudgedScan[] = []): { question: JSX.Element; answer?: object } {
-  const ids = scans.map(scan => scan.id);
+  const ids = scans.filter(scan => !scan.isFollowed).map(scan => scan.id);
   const [confirmed, setConfirmed] = useState<string[]>([]);
   const isConfirmed = ids.every(id => confirmed.includes(id));
   const question = (

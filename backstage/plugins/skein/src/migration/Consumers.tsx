@@ -1,10 +1,12 @@
-import { Link, Text } from '@backstage/ui';
+import { Text } from '@backstage/ui';
 import type { ConsumerState, MigrationRow, ProofLevel, ScannedRepository } from '@skein/backstage-plugin-common';
 import { Fragment } from 'react';
 import { useRead } from '../api/hooks';
 import { number, time } from '../parts/format';
 import { Code, Rows } from '../parts/layout';
+import { WebLink } from '../parts/links';
 import { Await } from '../parts/problems';
+import { RepositoryRows, useRepositories } from '../policy/Repositories';
 
 const STATES: Record<ConsumerState, string> = {
   moved: 'Moved',
@@ -20,11 +22,20 @@ const LEVELS: Record<ProofLevel, string> = {
 };
 
 export function Consumers({ row }: { row: MigrationRow }): JSX.Element {
+  const followed = useRepositories(row.policy).value;
+  const unread = followed?.filter(({ isCurrent }) => !isCurrent) ?? [];
   return (
     <Await loaded={useRead<ScannedRepository[]>(`/migrations/${row.id}/consumers`, { live: true })}>
       {repositories => (
         <>
-          {repositories.length === 0 && (
+          {followed && followed.length > 0 && (
+            <Text as="p">
+              Skein scans the policy's repositories after each commit.
+              {repositories.length === 0 && ' So far, it has found no code that uses this table.'}
+            </Text>
+          )}
+          {!row.follow?.handover && <RepositoryRows title="Repositories that are not scanned" followed={unread} />}
+          {followed?.length === 0 && repositories.length === 0 && (
             <>
               <Text as="p">
                 No scan has reported code that uses this table. Scan a repository where it is checked out:
@@ -49,7 +60,7 @@ export function Consumers({ row }: { row: MigrationRow }): JSX.Element {
                 Scanned {time(atMillis)}.{' '}
                 {pullRequest && (
                   <>
-                    The <Link href={pullRequest.url}>pull request</Link> is {pullRequest.state}.{' '}
+                    The <WebLink url={pullRequest.url}>pull request</WebLink> is {pullRequest.state}.{' '}
                   </>
                 )}
                 {unreadFiles > 0 && `Files of ${repository} that were not understood: ${number(unreadFiles)}.`}

@@ -14,10 +14,10 @@ export function PlanTab({ detail: { row, problem: inStatus } }: { detail: Migrat
     return <Text color="secondary">There is no plan yet.</Text>;
   return (
     <Await loaded={loaded}>
-      {({ planned, diff }) => {
+      {({ planned, diff, downstream }) => {
         if ('ready' in planned)
           return (
-            <PlanView plan={{ ...planned.ready, diff }}>
+            <PlanView plan={{ ...planned.ready, diff, downstream }}>
               <ForReview row={row} />
             </PlanView>
           );

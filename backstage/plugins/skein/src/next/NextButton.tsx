@@ -3,6 +3,7 @@ import { Button, ButtonLink, Text } from '@backstage/ui';
 import type { NextStep } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { useRights } from '../api/rights';
+import { ApproveCutover } from '../lifecycle/ApproveCutover';
 import { Confirm } from '../lifecycle/Confirm';
 import { CutoverRequest } from '../lifecycle/CutoverRequest';
 import { LateCopy } from '../lifecycle/LateCopy';
@@ -49,6 +50,12 @@ function StepDialog({ step, onClose }: { step: NextStep; onClose: () => void }):
       <LateCopy migrations={step.migrations ?? []} onClose={onClose}>
         {effect}
       </LateCopy>
+    );
+  if (step.kind === 'approveCutover' && step.cutover)
+    return (
+      <ApproveCutover number={step.cutover} verb={step.label} onClose={onClose}>
+        {effect}
+      </ApproveCutover>
     );
   if (step.kind === 'confirmWriters' && step.cutover)
     return (

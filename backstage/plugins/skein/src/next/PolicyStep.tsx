@@ -7,6 +7,7 @@ import { Disclosure, Section } from '../parts/layout';
 import { Version } from '../plan/Version';
 import { VersionHistory } from '../plan/VersionHistory';
 import { ChangeLink } from '../policy/ChangeLink';
+import { Repositories } from '../policy/Repositories';
 import { Bottleneck } from '../programme/Bottleneck';
 import { rootRouteRef } from '../routes';
 import { NextStepBox } from './NextStepBox';
@@ -22,6 +23,7 @@ export function PolicyStep({ policy }: { policy: string }): JSX.Element | null {
         {detail.rejection && <Alert icon status="warning" title={withNames(detail.rejection)} />}
         <NewestVersion detail={detail} />
         <ChangeLink policy={detail.row} />
+        <Repositories policy={policy} />
         <Disclosure title="All versions">
           <VersionHistory versions={detail.generations} />
         </Disclosure>

@@ -19,7 +19,7 @@ import { Await, Warnings } from '../parts/problems';
 import { SampleRows } from '../parts/SampleRows';
 import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
-import { Diff, groupTitle, SinceApproval, TableNames } from './Diff';
+import { Diff, Downstream, groupTitle, SinceApproval, TableNames } from './Diff';
 import { ChangedKeys, Reasons, usePendingVersions, Version } from './Version';
 
 /** A policy's pending version and waiting plans. The page is not live, so that a person approves what they have read. */
@@ -159,6 +159,7 @@ function Group({ approvals, showsSample }: { approvals: ApprovalRow[]; showsSamp
       ) : (
         <Alert icon status="warning" title="The changes are not known here. Decide on each table's own page." />
       )}
+      <Downstream tables={approvals.flatMap(({ downstream = [] }) => downstream)} />
       {sinceApproval && <SinceApproval diff={sinceApproval} />}
       <Disclosure title="Sample rows" startsOpen={showsSample}>
         {!first.follow && !first.compares && <DueBeforeCopy id={first.id} />}

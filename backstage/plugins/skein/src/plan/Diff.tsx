@@ -77,6 +77,17 @@ export function TableNames({ names }: { names: ReactNode[] }): JSX.Element {
   return <Disclosure title={`Names of the ${counted(names.length, 'table')}`}>{list}</Disclosure>;
 }
 
+/** The tables that jobs write from a masked, filtered or deduplicated one. */
+export function Downstream({ tables = [] }: { tables?: string[] }): JSX.Element | null {
+  if (tables.length === 0) return null;
+  return (
+    <>
+      <Text as="p">Through your jobs, these changes will also reach:</Text>
+      <TableNames names={[...new Set(tables)]} />
+    </>
+  );
+}
+
 export function groupTitle(tables: number): string {
   return tables === 1 ? '1 table' : `${counted(tables, 'table')} with the same changes`;
 }

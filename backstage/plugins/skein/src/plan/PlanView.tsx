@@ -4,7 +4,7 @@ import type { ReactNode } from 'react';
 import { sentence } from '../parts/format';
 import { Code, Disclosure, Prose, Rows, Stack } from '../parts/layout';
 import styles from '../parts/styles.module.css';
-import { Diff } from './Diff';
+import { Diff, Downstream } from './Diff';
 
 function effectOf(rule: Rule): string {
   switch (rule.kind) {
@@ -39,6 +39,7 @@ export function PlanView({ plan, children }: { plan: PlanOutline; children?: Rea
   return (
     <Stack>
       {plan.diff && <Diff diff={plan.diff} />}
+      <Downstream tables={plan.downstream} />
       {children}
       <Disclosure
         title={notes.length > 0 ? `Strategy and ${counted(notes.length, 'note')}` : 'Strategy'}

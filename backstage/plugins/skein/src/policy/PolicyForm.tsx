@@ -5,6 +5,7 @@ import { Section } from '../parts/layout';
 import styles from '../parts/styles.module.css';
 import { ColumnRules } from './ColumnRules';
 import { type Draft, emptyDraft, toYaml } from './draft';
+import { JobFields } from './JobFields';
 import { Review } from './Review';
 import { TablePicker } from './TablePicker';
 import { YamlField } from './YamlField';
@@ -178,6 +179,7 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
               onChange={probation => change({ probation })}
             />
           </div>
+          <JobFields draft={draft} onChange={change} />
         </Section>
       )}
       <Section title="Policy">

@@ -31,3 +31,18 @@ it('requires a scan before a cut-over, unless the policy only compares', () => {
   });
   expect(cutoverOf({ strategy: 'compare', quiet: '5m' })).toBeUndefined();
 });
+
+it('writes the repositories, the slot and the merge', () => {
+  const slot = { at: '02:00', length: '2h', zone: '', days: 'sat, sun' };
+  const given = { forge: 'git', repositories: 'data/etl, data/reports', stopsByCommand: true, merge: true, slot };
+  const { spec } = parse(toYaml(emptyDraft(given)));
+  expect(spec.repositories).toEqual({ connection: 'git', include: [{ name: 'data/etl' }, { name: 'data/reports' }] });
+  expect(spec.cutover).toEqual({
+    stop: 'command',
+    merge: true,
+    slot: { days: ['sat', 'sun'], at: '02:00', length: '2h' },
+    require: CUTOVER_GATES,
+  });
+  expect(parse(toYaml(emptyDraft({ ...given, strategy: 'compare' }))).spec.repositories).toBeUndefined();
+  expect(parse(toYaml(emptyDraft({}))).spec.repositories).toBeUndefined();
+});

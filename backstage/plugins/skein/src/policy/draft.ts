@@ -26,6 +26,11 @@ export type Draft = {
   quiet: string;
   timeout: string;
   probation: string;
+  forge: string;
+  repositories: string;
+  stopsByCommand: boolean;
+  merge: boolean;
+  slot: { at: string; length: string; zone: string; days: string };
   notBySubmitter: boolean;
 };
 
@@ -47,6 +52,11 @@ export function emptyDraft(given: Partial<Draft>): Draft {
     quiet: '',
     timeout: '',
     probation: '',
+    forge: '',
+    repositories: '',
+    stopsByCommand: false,
+    merge: false,
+    slot: { at: '', length: '', zone: '', days: '' },
     notBySubmitter: false,
     ...given,
   };
@@ -55,6 +65,26 @@ export function emptyDraft(given: Partial<Draft>): Draft {
 /** Anything but a number stays a string, so that Skein says what is wrong with it. */
 function numberOr(text: string): number | string {
   return /^\d+(\.\d+)?$/.test(text) ? Number(text) : text;
+}
+
+function itemsOf(text: string): string[] {
+  return text.split(/[\s,]+/).filter(Boolean);
+}
+
+function repositoriesOf({ forge, repositories }: Draft): object | undefined {
+  const include = itemsOf(repositories).map(name => ({ name }));
+  return include.length > 0 ? { connection: forge.trim(), include } : undefined;
+}
+
+/** A slot that is only half filled in is written too, so that Skein says what it lacks. */
+function slotOf({ slot: { at, length, zone, days } }: Draft): object | undefined {
+  const slot = {
+    days: days.trim() ? itemsOf(days) : undefined,
+    at: at.trim() || undefined,
+    length: length.trim() || undefined,
+    zone: zone.trim() || undefined,
+  };
+  return Object.values(slot).some(Boolean) ? slot : undefined;
 }
 
 export function toYaml(draft: Draft): string {
@@ -71,6 +101,9 @@ export function toYaml(draft: Draft): string {
     quiet: draft.quiet.trim() || undefined,
     timeout: draft.timeout.trim() || undefined,
     probation: draft.probation.trim() || undefined,
+    stop: draft.stopsByCommand ? 'command' : undefined,
+    merge: draft.merge || undefined,
+    slot: slotOf(draft),
   };
   return stringify({
     apiVersion: 'skein/v1',
@@ -90,6 +123,7 @@ export function toYaml(draft: Draft): string {
       clean: draft.dropDuplicates ? [{ dropDuplicates: 'exact' }] : undefined,
       schema: draft.columns.length > 0 ? schema : undefined,
       follow: draft.follow ? { every: '1h', settle: '5m' } : undefined,
+      repositories: draft.strategy === 'compare' ? undefined : repositoriesOf(draft),
       cutover: draft.strategy === 'compare' ? undefined : { ...cutover, require: CUTOVER_GATES },
       approval: { required: true, notBySubmitter: draft.notBySubmitter },
     },

@@ -8,10 +8,12 @@ import { Detail, Prose, Rows, Section } from '../parts/layout';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
+import { Question } from './Question';
 
 const FILTERS: Record<string, (item: InboxItem) => boolean> = {
   All: () => true,
   Approvals: ({ kind, next }) => kind === 'approval' || next?.kind === 'approveCutover',
+  Code: ({ kind }) => kind === 'codeQuestion' || kind === 'repository',
   Quarantine: ({ kind }) => kind === 'quarantined',
   Proposals: ({ kind, next }) => kind === 'proposal' || Boolean(next?.proposal),
 };
@@ -80,6 +82,7 @@ export function InboxRows({ title, root, items }: { title: string; root: string;
         <>
           <Link href={addressOf(root, item)}>{withNames(item.summary)}</Link>
           <Detail>{item.blocks && <Prose>{item.blocks.advice}</Prose>}</Detail>
+          {item.question && <Question {...item.question} policy={item.policy} team={item.team} />}
         </>,
         ...[<NextLink root={root} item={item} />, item.policy, item.team, duration(Date.now() - item.since)].map(
           cell => <span className={styles.unbroken}>{cell}</span>,

@@ -2,6 +2,7 @@
 
 mod engine;
 mod findings;
+pub(crate) mod followed;
 mod next;
 mod pulls;
 mod show;
@@ -25,7 +26,7 @@ use skein_model::connection::LegacyEngine;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::plan::Planned;
-use skein_protocol::consumers::{Mapping, TableMapping};
+use skein_protocol::consumers::{Mapping, RewriteQuestion, RewriteReply, TableMapping};
 
 use crate::args::{CodeArgs, ConsumersCommand, TablesArgs};
 use crate::client::Client;
@@ -85,15 +86,16 @@ impl Tables {
     }
 
     fn scan_to_edit(&self, files: &Files, verifier: Option<&Verifier<'_>>) -> Result<Scan> {
-        match self.client.as_ref().filter(|_| self.options.mapping.has_model) {
-            Some(client) => Scan::with_model(
-                files,
-                &self.options,
-                &|question| client.post(&self.path("rewrites"), question),
-                verifier,
-            ),
+        match self.model() {
+            Some(ask) => Scan::with_model(files, &self.options, &ask, verifier),
             None => Ok(Scan::of(files, &self.options)),
         }
+    }
+
+    /// Asks the node's model, if it has one.
+    fn model(&self) -> Option<impl Fn(&RewriteQuestion) -> Result<RewriteReply>> {
+        let client = self.client.as_ref().filter(|_| self.options.mapping.has_model)?;
+        Some(move |question: &RewriteQuestion| client.post(&self.path("rewrites"), question))
     }
 
     fn recorded(&self) -> Result<Vec<ScannedRepository>> {
@@ -108,6 +110,13 @@ impl Tables {
         mut scan: RepositoryScan,
         succeeds: &dyn Fn(&ScannedCommit) -> bool,
     ) -> Result<()> {
+        if let Some(remote) = scan.remote_name().filter(|remote| self.options.mapping.answers.contains_key(remote)) {
+            note!(
+                "note: the fleet follows {} and records its scans, so this one is not recorded",
+                output::one_line(&remote)
+            );
+            return Ok(());
+        }
         let recorded = self.recorded()?;
         let RecordName { name, replaced } = RecordName::of(given, place, &scan, &recorded, succeeds);
         scan.pull_request = scan.pull_request.or_else(|| replaced.iter().find_map(|one| one.scan.pull_request.clone()));
@@ -199,6 +208,7 @@ impl<'a> ScannedCode<'a> {
     fn read(client: impl Fn() -> Result<Client>, arguments: &'a CodeArgs) -> Result<Self> {
         let files = Files::read(Path::new(""), &arguments.paths)?;
         let tables = Tables::of(client, &arguments.tables)?;
+        let files = files.with_answers_in(&tables.options.mapping);
         output::warnings::tell(4, &files.warnings());
         if arguments.report.is_some() && !tables.is_applied {
             bail!("--report needs an applied policy\nnext: give its name with --policy");
@@ -311,7 +321,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             let (old, new) = engine::with_verifier(engine, &tables.options, verified)?;
             // A closed pipe must not lose the results, nor a refusal of the node hide them.
             let reported = tables
-                .report_results(results_of(&old, &new, since.is_none()))
+                .report_results(new.results(since.is_none().then_some(&old)))
                 .and_then(|()| code.report(if since.is_some() { &new } else { &old }));
             let proof = is_proved(&old);
             let shown = show::verification(&old, &new, since.is_some(), matches!(proof, Ok(true)));
@@ -357,15 +367,20 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
         ConsumersCommand::Mapping(tables) => {
             output::json(&Tables::of(&client, tables)?.options.mapping).map(|()| Exit::Success)
         }
+        ConsumersCommand::Answer(arguments) => followed::answer(&client()?, arguments),
         ConsumersCommand::List { policy, forget } => {
             let (client, path) = (client()?, format!("/v1/policies/{policy}/consumers"));
             if let Some(repository) = forget {
                 client.post::<Option<ScannedRepository>>(&path, &json!({ "repository": repository, "scan": null }))?;
             }
             let repositories: Vec<ScannedRepository> = client.get(&path, &[])?;
+            let followed = followed::read(&client, policy)?;
             show::repositories(&repositories)?;
-            if output::is_text() {
+            if output::is_text() && followed.is_empty() {
                 next::after_list(policy, &repositories);
+            } else if output::is_text() {
+                output::print(&followed::text(policy, &followed))?;
+                crate::next_step::of_policy(&client, policy);
             }
             Ok(Exit::Success)
         }
@@ -396,16 +411,6 @@ fn verify(tables: &Tables, files: &Files, since: Option<&str>, verifier: &Verifi
     };
     old.new_code = new.uses.iter().filter(is_news).cloned().collect();
     Ok((old, new))
-}
-
-/// The results of the new statements. Those of Skein's own edits also hold for the old ones, which are still in the files.
-fn results_of(old: &Scan, new: &Scan, are_own_edits: bool) -> StatementResults {
-    let mut results = StatementResults::new();
-    new.add_results_to(&mut results);
-    if are_own_edits {
-        old.add_results_to(&mut results);
-    }
-    results
 }
 
 /// Whether each use of an old table gave the same result, and nothing is open or uncompared in the new code.

@@ -1,24 +1,23 @@
 //! `consumers pull-requests`: delivers the edits of a list of repositories.
 
-use std::cell::RefCell;
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use serde_json::json;
 use skein_consumers::delivery::{
-    CommitSettings, Delivered, Delivery, Forge, ForgeKind, Repository, TOKEN_VARIABLE, default_message, deliver,
+    Ask, CommitSettings, Delivered, Delivery, Forge, ForgeCaller, Repository, TOKEN_VARIABLE, Workshop,
+    default_message, deliver, forge_of_cloud,
 };
 use skein_consumers::verify::Verifier;
-use skein_consumers::{Files, Scan};
 use skein_ledger::consumers::ConsumerState;
-use skein_trust::Authorities;
+use skein_model::connection::ForgeKind;
 
-use super::{Tables, findings, results_of, show};
+use super::{Tables, findings, show};
 use crate::args::{CommitArgs, ForgeName};
 use crate::exit::Exit;
+use crate::input;
 use crate::output::{self, Table, Tone};
-use crate::{client, input};
 
 /// The repositories and their forge. One token serves one host.
 pub(super) fn forge(
@@ -53,7 +52,7 @@ pub(super) fn forge(
         Some(ForgeName::Github) => ForgeKind::GitHub,
         Some(ForgeName::Gitlab) => ForgeKind::GitLab,
         Some(ForgeName::Gitea) => ForgeKind::Gitea,
-        None => ForgeKind::of_cloud(origin)
+        None => forge_of_cloud(origin)
             .with_context(|| format!("the software of {origin} is not known\nnext: name it with --forge"))?,
     };
     let root = match gitlab_root.unwrap_or_default().trim_matches('/') {
@@ -72,15 +71,7 @@ pub(super) fn forge(
     let token = token.with_context(|| {
         format!("{TOKEN_VARIABLE} is not set\nnext: set it to a token that may push and open pull requests")
     })?;
-    let trusted = Authorities::with_file(ca_file).map_err(anyhow::Error::msg)?;
-    let authorities = ca_file.is_some().then(|| trusted.to_pem());
-    let config = ureq::Agent::config_builder()
-        .http_status_as_error(false)
-        .max_redirects(0)
-        .timeout_global(Some(Duration::from_secs(120)));
-    let config =
-        config.user_agent(concat!("skein/", env!("CARGO_PKG_VERSION"))).tls_config(client::trust::trusting(&trusted));
-    Ok((Forge { kind, token, agent: config.build().into(), authorities, root, wait }, repositories))
+    Ok((Forge::new(kind, token, root, ca_file, ForgeCaller::CommandLine(wait))?, repositories))
 }
 
 fn wait(pause: Duration) {
@@ -102,37 +93,42 @@ pub(super) fn run(
         author: commit.author.clone().unwrap_or_default(),
         signs: commit.sign,
     };
-    let warnings = RefCell::new(Vec::new());
-    let scan = |name: &str, files: &Files, finished: Option<&Files>| {
-        warnings.borrow_mut().extend(files.warnings().iter().map(|warning| format!("{name}: {warning}")));
-        let mut scan =
-            if finished.is_some() { Scan::of(files, &tables.options) } else { tables.scan_to_edit(files, verifier)? };
-        let mut new = Scan::of(finished.unwrap_or(&scan.rewritten(files)), &tables.options);
-        verifier.map(|verifier| verifier.verify(&mut scan, &mut new)).transpose()?;
-        tables.report_results(results_of(&scan, &new, finished.is_none()))?;
-        Ok((tables.judged(scan), tables.judged(new)))
+    let model = tables.model();
+    let deliver_one = |repository: &Repository| -> Result<Delivered> {
+        let folder = tempfile::tempdir()?;
+        let workshop = Workshop {
+            forge,
+            repository,
+            commit: commit.clone(),
+            folder: folder.path(),
+            model: model.as_ref().map(|ask| ask as Ask<'_>),
+            agent: None,
+            verifier,
+        };
+        let delivered = deliver(&workshop, &tables.options, &|results| tables.report_results(results))?;
+        if tables.is_applied {
+            // The delivery has just read both branches. Its clone is too shallow to show their history.
+            let is_delivered = |branch: &String| *branch == delivered.base || *branch == commit.branch;
+            tables.record(None, &repository.name(), delivered.recorded.clone(), &|earlier| {
+                earlier.branch.as_ref().is_some_and(is_delivered)
+            })?;
+        }
+        Ok(delivered)
     };
+    let mut warnings = Vec::new();
     let mut table = Table::new(&["REPOSITORY", "DONE", ">EDITS", ">PEOPLE", "~PULL REQUEST"]);
     let mut rows = Vec::new();
     let mut failures = Vec::new();
     let mut scans = Vec::new();
     for repository in repositories {
         let name = repository.name();
-        let mergeable = &tables.options.mapping.mergeable;
-        let outcome = deliver(forge, repository, &commit, mergeable, &|files, finished| scan(&name, files, finished))
-            .and_then(|delivered| {
-                if tables.is_applied {
-                    // The delivery has just read both branches. Its clone is too shallow to show their history.
-                    let is_delivered = |branch: &String| *branch == delivered.base || *branch == commit.branch;
-                    tables.record(None, &name, delivered.recorded.clone(), &|earlier| {
-                        earlier.branch.as_ref().is_some_and(is_delivered)
-                    })?;
-                }
-                if let Some(why) = delivered.refusal {
-                    bail!(why);
-                }
-                Ok(delivered)
-            });
+        let outcome = deliver_one(repository).and_then(|delivered| {
+            warnings.extend(delivered.warnings.iter().map(|warning| format!("{name}: {warning}")));
+            if let Some(why) = delivered.refusal {
+                bail!(why);
+            }
+            Ok(delivered)
+        });
         // One repository that refuses holds up no other.
         let Delivered { done, scan, recorded, is_draft, .. } = match outcome {
             Ok(outcome) => outcome,
@@ -143,7 +139,7 @@ pub(super) fn run(
             }
         };
         let untested = scan.coverage.filter(|coverage| coverage.not_run > 0);
-        warnings.borrow_mut().extend(untested.map(|coverage| format!("{name}: {coverage}")));
+        warnings.extend(untested.map(|coverage| format!("{name}: {coverage}")));
         let pull = recorded.pull_request;
         let (edits, people) = (scan.count(ConsumerState::NeedsEdit), scan.count(ConsumerState::NeedsPerson));
         rows.push(
@@ -173,7 +169,7 @@ pub(super) fn run(
     if output::is_text() {
         output::print(&(show::cut(&table, "repositories") + &findings::questions(&scans)))?;
     }
-    output::warnings::tell(4, &warnings.borrow());
+    output::warnings::tell(4, &warnings);
     if is_delivered {
         tables.print_next_step();
     }

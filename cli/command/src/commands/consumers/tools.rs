@@ -9,7 +9,7 @@ use skein_consumers::verify::Verifier;
 use skein_consumers::{Files, Finding, Scan, Unread, report};
 use skein_ledger::consumers::ConsumerState;
 
-use super::{Tables, engine, is_proved, results_of};
+use super::{Tables, engine, is_proved};
 use crate::args::{EngineArgs, TablesArgs};
 use crate::client::Client;
 
@@ -43,7 +43,9 @@ impl Checkout {
         if !folder.is_dir() {
             bail!("{} is no folder\nnext: give the absolute path of the repository", folder.display());
         }
-        Ok(Self { files: Files::read(folder, &[".".into()])?, tables: Tables::of(|| Ok(client.clone()), tables)? })
+        let files = Files::read(folder, &[".".into()])?;
+        let tables = Tables::of(|| Ok(client.clone()), tables)?;
+        Ok(Self { files: files.with_answers_in(&tables.options.mapping), tables })
     }
 
     /// The open uses, the writers first.
@@ -94,7 +96,7 @@ impl Checkout {
             let verifier = verifier.context("this server has no engine\nnext: ask a person to start `skein mcp` with --hiveserver2 and --scratch; `scan` checks edits without one")?;
             super::verify(&self.tables, &self.files, Some(since), &Verifier { conceals_values: true, ..*verifier })
         })?;
-        let refusal = self.tables.report_results(results_of(&old, &new, false)).err();
+        let refusal = self.tables.report_results(new.results(None)).err();
         let result = |one: &Finding| {
             let consumer = &one.consumer;
             json!({ "file": consumer.file, "oldLine": consumer.line, "table": consumer.table, "level": consumer.level, "evidence": one.evidence, "causes": one.causes })

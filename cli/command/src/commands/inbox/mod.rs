@@ -4,6 +4,7 @@ use anyhow::Result;
 use skein_protocol::api::Condition;
 use skein_protocol::programme::{InboxItem, InboxKind};
 
+use super::consumers::followed::question_text;
 use crate::client::Client;
 use crate::next_step;
 use crate::output::{self, Table, Tone, note};
@@ -11,6 +12,7 @@ use crate::output::{self, Table, Tone, note};
 /// The lines that the table may take, and those of the explanations below it.
 const TABLE_LINES: usize = 16;
 const DETAIL_LINES: usize = 12;
+const QUESTION_LINES: usize = 24;
 
 /// The items of everybody, the most urgent first.
 pub(super) fn items(client: &Client, policy: Option<&str>) -> Result<Vec<InboxItem>> {
@@ -20,10 +22,12 @@ pub(super) fn items(client: &Client, policy: Option<&str>) -> Result<Vec<InboxIt
 }
 
 pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()> {
-    let (shown, others): (Vec<_>, Vec<_>) = items(client, policy)?.into_iter().partition(|item| all || item.is_mine);
+    let is_shown = |item: &InboxItem| all || item.is_mine || item.waits_for_forge();
+    let (shown, others): (Vec<_>, Vec<_>) = items(client, policy)?.into_iter().partition(is_shown);
     if output::document(&shown)? {
         return Ok(());
     }
+    let (waits, shown): (Vec<_>, Vec<_>) = shown.into_iter().partition(InboxItem::waits_for_forge);
     let whom = if all { "a person" } else { "you" };
     if shown.is_empty() {
         note!("nothing waits for {whom}");
@@ -31,6 +35,14 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()
         let items = output::counted_as(shown.len() as u64, "item waits", "items wait");
         output::verdict(Tone::Attention, &format!("{items} for {whom}"))?;
         output::print(&format!("\n{}", table(&shown).limited(TABLE_LINES, "items")))?;
+    }
+    let questions = shown.iter().filter_map(|item| {
+        let asked = item.question.as_ref()?;
+        Some(question_text(&item.policy.0, &asked.repository, &asked.question))
+    });
+    output::print(&output::limited(QUESTION_LINES, "questions", questions))?;
+    for item in &waits {
+        note!("{}", output::one_line(&format!("{}: {}", item.policy, item.summary)));
     }
     let warnings = shown.iter().filter_map(warning);
     let details = warnings.chain(output::losses_of_policies(&shown)).chain(shown.iter().filter_map(way_out));
@@ -43,8 +55,12 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()
     }
     match shown.first() {
         Some(InboxItem { next: Some(step), .. }) => next_step::print(Some(step), None),
+        Some(InboxItem { question: Some(_), .. }) => {}
         Some(item) => {
-            let is_long = matches!(item.kind, InboxKind::Blocking | InboxKind::Rejected);
+            let is_long = matches!(
+                item.kind,
+                InboxKind::Blocking | InboxKind::Rejected | InboxKind::Repository | InboxKind::Cutover
+            );
             let label = if is_long { "see the details" } else { item.summary.as_str() };
             output::next(label, &item.command);
         }

@@ -9,6 +9,7 @@ use skein_protocol::api::{ApprovalRow, CutoverView, DiffGroup, GivenApproval, Pa
 
 use crate::args::ApprovalArgs;
 use crate::client::{Client, given};
+use crate::commands::plan::downstream;
 use crate::exit::Exit;
 use crate::output::{self, Table, Tone, warnings};
 
@@ -183,6 +184,7 @@ fn with_heading(lines: usize, heading: &str, plans: &[ApprovalRow]) -> String {
         &[
             &|lines| output::findings(lines, "table", remarks.clone()),
             &|lines| output::diff::within(lines, &changes, PlanDiff::UNCHANGED),
+            &|lines| downstream(lines, plans.iter().map(|one| (&one.row.dataset, one.downstream.as_slice()))),
             &of_since,
             &|_| if output::is_verbose() { table(plans) } else { String::new() },
         ],

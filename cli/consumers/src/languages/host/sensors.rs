@@ -10,7 +10,7 @@ use crate::code::Hole;
 use crate::edit::Edit;
 use crate::reader::{Reader, Reading, Unit};
 use crate::repository::versions::CommonSql;
-use crate::repository::{Engine, Question, Runner};
+use crate::repository::{Choice, Engine, Question, Runner};
 use crate::sql::{self, Use};
 
 const SENSORS: &str = "HivePartitionSensor|NamedHivePartitionSensor|MetastorePartitionSensor";
@@ -118,6 +118,10 @@ fn sensor<'m>(
         file: source.stated.name.clone(),
         line: "airflow: VERSION".to_owned(),
         answers: "a version such as 2.7",
+        choices: &[
+            Choice { label: "Airflow 2.4 or later", value: "2.4" },
+            Choice { label: "An older Airflow", value: "2.3" },
+        ],
     });
     let question = version.or_else(|| engine.question().cloned());
     let mut unit = Unit { engine: Some(engine), anchor: Some(program.anchor(at)), ..Unit::of(found) };

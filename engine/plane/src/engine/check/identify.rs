@@ -91,7 +91,11 @@ fn add_paths(config: &Connection, identity: &mut StorageIdentity) -> Result<(), 
             written.extend(lake.catalog_file.iter().chain(&lake.scratch).cloned());
         }
         Connection::HiveServer2(server) => written.extend(server.staging.clone()),
-        Connection::HiveMetastore(_) | Connection::Glue(_) => {}
+        Connection::HiveMetastore(_)
+        | Connection::Glue(_)
+        | Connection::GitHub(_)
+        | Connection::GitLab(_)
+        | Connection::Gitea(_) => {}
     }
     read.retain(|place| !written.contains(place));
     let mounts = Mounts::read().map_err(|error| of_io("reading the mounts", Mounts::FILE, &error))?;

@@ -44,6 +44,8 @@ enum Client {
     Source(Arc<Source>),
     Lake(Box<IcebergTarget>, Arc<Target>),
     Witness(Box<HiveServer2>, Arc<LegacyServer>),
+    /// The engine never calls a forge, so it has only the address.
+    Forge(String),
 }
 
 impl Engine {
@@ -77,6 +79,9 @@ impl Engine {
                 Client::Witness(config.clone().into(), Arc::clone(server))
             }
             (Connection::Iceberg(config), _) => Client::Lake(config.clone().into(), self.target(name)?),
+            (Connection::GitHub(forge) | Connection::GitLab(forge) | Connection::Gitea(forge), _) => {
+                Client::Forge(forge.url.clone())
+            }
             _ => Client::Source(self.source(name)?),
         };
         Ok(Subject { name: name.clone(), config: config.clone(), client })
@@ -150,6 +155,13 @@ impl Check {
                 let written = write_and_remove(&self.files, staging);
                 let written = written.map_err(|error| of_io("Writing to the staging folder", staging, &error).problem);
                 self.steps.record(("write", staging), written, |()| "wrote, read and removed a file".to_owned())
+            }
+            Client::Forge(url) => {
+                self.steps.skip(
+                    ("identity", url),
+                    "the address and the token are first used when a policy names a repository",
+                );
+                Ok(())
             }
         }
     }

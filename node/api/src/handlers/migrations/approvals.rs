@@ -160,6 +160,7 @@ pub fn row(
         diff: None,
         since_approval: None,
         version: migration.is_proposed.then_some(waiting.record.generation),
+        downstream: Vec::new(),
     }
 }
 

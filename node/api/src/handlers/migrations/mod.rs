@@ -10,6 +10,7 @@ pub mod lineage;
 pub(crate) mod logs;
 pub mod programme;
 pub mod quarantine;
+pub mod repositories;
 pub mod reverts;
 pub mod rounds;
 pub mod tasks;
@@ -20,6 +21,7 @@ use axum::Json;
 use axum::extract::Path;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
+use skein_decisions::cutover::groups;
 use skein_ledger::access::Rights;
 use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::hash::Hash256;
@@ -27,7 +29,8 @@ use skein_model::ids::{MigrationId, TableName};
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_node_runtime::planning::drift;
 use skein_protocol::api::{
-    Facets, Filter, MigrationDetail, MigrationRow, Page, PlanFiles, PlanFilesQuery, PlannedDataset, Report, StoryItem,
+    Facets, Filter, MigrationDetail, MigrationRow, Page, PlanDiff, PlanFiles, PlanFilesQuery, PlannedDataset, Report,
+    StoryItem,
 };
 use skein_protocol::judgement::Judge;
 use skein_protocol::redaction::Redact;
@@ -82,8 +85,17 @@ pub async fn plan(Call(api, caller): Call, Path(name): Path<String>) -> JsonResu
     if let Planned::Ready(plan) = &mut planned.planned {
         plan.readings.clear();
         plan.facts.clear();
+        planned.downstream = downstream(&api, &caller, &name, plan)?;
     }
     serve_plan(&api, &caller, &name, planned).await.map(Json)
+}
+
+/// The tables downstream of the migration `name`, if its `plan` masks, filters or deduplicates.
+pub fn downstream(api: &Api, caller: &Caller, name: &str, plan: &Plan) -> Result<Vec<TableName>, ApiError> {
+    if !PlanDiff::of(plan).affects_downstream() {
+        return Ok(Vec::new());
+    }
+    api.core.ledger.read(|state| Ok(groups::downstream(state, named(state, &caller.rights, name)?)))
 }
 
 pub(crate) async fn files(

@@ -62,6 +62,9 @@ fn is_mine(state: &LedgerState, caller: &Caller, item: &InboxItem) -> bool {
         return cutovers::check(state, caller, cutover, cutover.waits_for().unwrap_or(CutoverDecision::Confirm))
             .is_ok();
     }
+    if item.waits_for_forge() {
+        return false;
+    }
     if item.kind != InboxKind::Approval {
         return caller.rights_in(&item.team, Permission::Operate, "the inbox").is_ok();
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use skein_decisions::cutover::groups::TableFlow;
 use skein_decisions::machine::outcome::estimated_seconds;
 use skein_model::ids::Generation;
 use skein_model::plan::{Planned, Refusal};
@@ -62,6 +63,15 @@ pub(super) async fn add_questions(core: &Core, policy: &Policy, planned: &mut Pl
     }
 }
 
+/// Names the tables downstream of a plan that changes them.
+pub(super) fn add_downstream(flow: &TableFlow, planned: &mut PlannedDataset) {
+    if let (Planned::Ready(plan), Some(diff)) = (&planned.planned, &planned.diff)
+        && diff.affects_downstream()
+    {
+        planned.downstream = flow.downstream(plan.sources().iter().map(|source| &source.dataset));
+    }
+}
+
 /// Replaces the general advice for a failing cast by the option that fits the sampled values.
 async fn add_cure(core: &Arc<Core>, policy: Arc<Policy>, subject: &Subject, refusal: &mut Refusal) {
     let Some(problem) = refusal.problems.iter_mut().find(|problem| problem.code == Code::CastFailed) else { return };
@@ -109,7 +119,14 @@ fn shown_with_pages(planned: Planned) -> PlannedDataset {
 /// A plan's root with its hash, estimate and diff.
 pub(crate) fn shown(planned: Planned) -> PlannedDataset {
     let Planned::Ready(mut plan) = planned else {
-        return PlannedDataset { planned, hash: None, estimated_seconds: 0, adoptable_bytes: 0, diff: None };
+        return PlannedDataset {
+            planned,
+            hash: None,
+            estimated_seconds: 0,
+            adoptable_bytes: 0,
+            diff: None,
+            downstream: Vec::new(),
+        };
     };
     *plan = plan.into_root();
     // An approval names the hash of the stored plan, so it is computed before anything is hidden.
@@ -117,5 +134,12 @@ pub(crate) fn shown(planned: Planned) -> PlannedDataset {
     let estimated_seconds = estimated_seconds(&plan);
     plan.hide_compared_partitions();
     let diff = Some(PlanDiff::of(&plan));
-    PlannedDataset { planned: Planned::Ready(plan), hash: Some(hash), estimated_seconds, adoptable_bytes: 0, diff }
+    PlannedDataset {
+        planned: Planned::Ready(plan),
+        hash: Some(hash),
+        estimated_seconds,
+        adoptable_bytes: 0,
+        diff,
+        downstream: Vec::new(),
+    }
 }

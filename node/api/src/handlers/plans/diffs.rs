@@ -3,8 +3,11 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
+use skein_decisions::cutover::groups::{TableFlow, scans_of_team};
 use skein_decisions::round::drift::round_difference;
+use skein_ledger::{Migration, State};
 use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
 use skein_model::plan::Plan;
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::planning::drift;
@@ -45,6 +48,23 @@ impl DiffCache {
     }
 }
 
+/// The flow of the team that was last asked about, with the times of its scans, so that a list reads those scans once.
+#[derive(Default)]
+pub(crate) struct FlowCache(Mutex<(String, Vec<u64>, TableFlow)>);
+
+impl FlowCache {
+    fn downstream(&self, state: &State, team: &str, table: &Migration) -> Vec<TableName> {
+        let times: Vec<u64> = scans_of_team(state, team).map(|scan| scan.at_millis).collect();
+        let (known_team, known_times, flow) = &mut *self.0.lock();
+        if known_team != team || *known_times != times {
+            team.clone_into(known_team);
+            *known_times = times;
+            *flow = TableFlow::of(state, team);
+        }
+        flow.downstream(table.datasets())
+    }
+}
+
 async fn read(core: &Core, key: DiffKey) -> Result<PlanDiff, DocumentError> {
     match key.approved {
         Some(approved) => Ok(PlanDiff::since(&since_approval(core, approved, key.plan).await?)),
@@ -57,6 +77,11 @@ pub async fn annotate(api: &Api, waiting: &mut ApprovalRow) {
     drift::annotate(&api.core, &mut waiting.row).await;
     let Some(plan) = waiting.row.plan else { return };
     waiting.diff = api.diffs.get(&api.core, DiffKey { plan, approved: None }).await;
+    if waiting.diff.as_ref().is_some_and(PlanDiff::affects_downstream) {
+        let of_table =
+            |state: &State| Some(api.flows.downstream(state, &waiting.team, state.migration(waiting.row.id)?));
+        waiting.downstream = api.core.ledger.read(of_table).unwrap_or_default();
+    }
     if waiting.approved_before.is_some() {
         waiting.since_approval = api.diffs.get(&api.core, DiffKey { plan, approved: waiting.approved_before }).await;
     }

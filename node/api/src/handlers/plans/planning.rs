@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::stream::{self, Stream, StreamExt};
+use skein_decisions::cutover::groups::TableFlow;
 use skein_decisions::round::drift::PublishedTable;
 use skein_ledger::entry::AppliedPolicy;
 use skein_ledger::{Joining, Kept, Migration, State};
@@ -117,13 +118,16 @@ impl Planning {
         let generation = self.generation;
         let is_sampled = self.is_sampled;
         let has_pages = self.has_pages;
+        let flow = Arc::new(core.ledger.read(|state| TableFlow::of(state, &policy.metadata.owner)));
         self.run_all(subjects.into_iter().map(move |subject| {
+            let flow = flow.clone();
             let core = core.clone();
             let policy = policy.clone();
             async move {
                 let mut planned =
                     dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, has_pages).await;
                 dataset::add_questions(&core, &policy, &mut planned).await;
+                dataset::add_downstream(&flow, &mut planned);
                 planned
             }
         }))

@@ -146,6 +146,7 @@ impl SystemEnv {
             fabrics: Arc::new(self.fabrics()),
             provider: None,
             programs: None,
+            forges: None,
             outbound: Arc::new(SystemOutbound(None)),
             // Who owns the process has its log.
             log: Arc::new(NoLog),

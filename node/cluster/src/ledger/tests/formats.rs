@@ -72,6 +72,7 @@ fn traced() -> String {
     enums!(tracer, samples, SessionKind, Topic, ProposalEffect, ProposalKind, skein_model::plan::SparkRole);
     enums!(tracer, samples, skein_model::anomaly::Statistic, MilestoneKind, ExportStep);
     enums!(tracer, samples, ConsumerState, ProofLevel, PullState, StatementResult, skein_ledger::following::LeftOut);
+    enums!(tracer, samples, skein_ledger::repositories::RepositoryOutcome);
     enums!(tracer, samples, Comparison, Depth, CutoverDecision, CutoverStep, Task, TaskEnd, HistoryEvent);
     enums!(tracer, samples, Request, TransferReason, WithdrawReason, Audience, Answer, Entry);
     enums!(tracer, samples, Folding<Answer>, openraft::EntryPayload<Types<State>>);

@@ -18,6 +18,7 @@ use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::approvals::{self, waiting};
+use skein_node_api::handlers::migrations::downstream;
 use skein_node_api::handlers::migrations::versions::waiting as waiting_versions;
 use skein_node_api::handlers::plans::diffs;
 use skein_node_api::request::extract::Params;
@@ -216,6 +217,7 @@ fn grouped_diffs(group: &Group) -> Markup {
             h3 { "From source to target" }
         }
         (diff::grouped(group.rows.iter().filter_map(ApprovalRow::changes), PlanDiff::UNCHANGED))
+        (diff::downstream(group.rows.iter().flat_map(|waiting| &waiting.downstream)))
         @if unread > 0 { p.notice {
             "The changes of " (shown::counted(unread as u64, "plan")) " are not shown. Reload the page, or search for fewer tables."
         } }
@@ -369,7 +371,7 @@ pub(crate) async fn review(Visit(api, visitor): Visit, Path(name): Path<String>)
         }
         @if let Some(difference) = &difference { (changes(difference)) }
         h2 { "From source to target" }
-        (whole(&plan, sample))
+        (whole(&plan, &downstream(&api, &visitor.caller, &name, &plan)?, sample))
     };
     Ok(inside(&visitor, AT, &format!("Review {}", row.dataset), content))
 }

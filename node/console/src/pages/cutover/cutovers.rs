@@ -56,7 +56,7 @@ fn badge(cutover: &CutoverView) -> Markup {
         CutoverStep::Done => ("good", "✓", "done"),
         CutoverStep::Aborted => ("over", "–", "aborted"),
         CutoverStep::Reverted | CutoverStep::PartlyReverted => ("back", "↶", cutover.step.name()),
-        CutoverStep::Revert | CutoverStep::SwitchBack => ("asks", "↶", "being reverted"),
+        CutoverStep::Revert | CutoverStep::MergeBack | CutoverStep::SwitchBack => ("asks", "↶", "being reverted"),
         _ if cutover.waits_for.is_some() => ("asks", "?", "needs a person"),
         _ => ("runs", "▶", "under way"),
     };
@@ -77,6 +77,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(number): Path<String>)
                 @if !cutover.approved_by.is_empty() { ", approved by " (cutover.approved_by.join(", ")) } "."
             }
             @if let Some(problem) = &cutover.problem { (explained(problem)) }
+            (slot(&cutover))
             (clocks(&cutover))
             @if let Some(next) = next { @if cutover.quiet_until.is_none() { (next.render()) } }
             @if !cutover.allowed.is_empty() {
@@ -92,7 +93,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(number): Path<String>)
                 }
             }
         }
-        section.card.next-steps { (plan(&cutover)) (commits::list(&cutover.scans)) }
+        section.card.next-steps { (plan(&cutover)) (commits::pull_requests(&cutover)) (commits::list(&cutover.scans)) }
     };
     Ok(inside(
         &visitor,
@@ -109,6 +110,12 @@ fn summary(cutover: &CutoverView) -> Markup {
         (cutover.step.name()) ". The writers have waited " (stopwatch(since, cutover.now)) "."
         @if let Some(until) = cutover.quiet_until { " Quiet time left: " (countdown(until, cutover.now)) "." }
     }
+}
+
+fn slot(cutover: &CutoverView) -> Markup {
+    html! { @if let Some(slot) = &cutover.slot {
+        p { "Its time slot is from " (local_time(slot.begins_millis)) " to " (local_time(slot.ends_millis)) "." }
+    } }
 }
 
 fn clocks(cutover: &CutoverView) -> Markup {
@@ -150,7 +157,7 @@ fn plan(cutover: &CutoverView) -> Markup {
             step if step == cutover.step => Progress::Now,
             // The step at which it was given up is not done.
             _ if matches!(cutover.step, CutoverStep::Resume | CutoverStep::Aborted) => Progress::Later,
-            step if step < cutover.step => Progress::Done,
+            step if step.precedes(cutover.step) => Progress::Done,
             _ => Progress::Later,
         },
         text: html! { (prose(&one.what)) @if let Some(at) = one.began_at { " " small { "Began " (local_time(at)) } } },
@@ -180,6 +187,9 @@ fn words(cutover: &CutoverView, decision: CutoverDecision) -> (&'static str, &'s
             "The writers are stopped",
             "The last changes are copied, and the tables are cut over once their sources are quiet.",
         ),
+        CutoverDecision::Confirm if matches!(cutover.step, CutoverStep::Merge | CutoverStep::MergeBack) => {
+            ("confirm", "The pull requests are merged", "Skein stops waiting for them, and the writers may start.")
+        }
         CutoverDecision::Confirm => {
             ("confirm", "The writers are started", "The command is not run again, and the cut-over ends.")
         }
@@ -197,8 +207,11 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, Path(number): Path<String
     let awaited = if cutover.waits_for == Some(decision) { cutover.next.as_ref() } else { None };
     let does = awaited.and_then(|step| step.confirmation.as_deref()).unwrap_or(does);
     let (title, ends) = (format!("Cut-over {}: {button}?", cutover.number), decision == CutoverDecision::Abort);
-    let stops_writers = decision == CutoverDecision::Confirm && cutover.step == CutoverStep::Stop;
-    let preview = html! { @if stops_writers { (commits::question(&cutover.scans)) } };
+    let preview = match decision {
+        CutoverDecision::Approve => html! { (slot(&cutover)) (commits::for_approval(&cutover)) },
+        CutoverDecision::Confirm if cutover.step == CutoverStep::Stop => commits::question(&cutover.scans),
+        CutoverDecision::Confirm | CutoverDecision::Abort => html! {},
+    };
     let question = Question { at: AT, address: &address, title, does, button, ends, back: &address };
     if let Some(page) = question.page_with(&visitor, &fields, preview) {
         return Ok(page.into_response());
@@ -264,6 +277,8 @@ pub(crate) async fn request(
             p { "The new tables have only the partitions for which " code { (window) } " is true. Each table's report lists the others, which stay only in the source." }
             (consent(ACCEPTED_WINDOW, window, "Cut over without the other partitions"))
         }
+        (slot(&cutover))
+        (commits::pull_requests(&cutover))
         (commits::question(&cutover.scans))
         @if !cutover.unmoved_writers.is_empty() {
             (titled_list("Writers that have not moved", &cutover.unmoved_writers))

@@ -3,6 +3,7 @@
 use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
+use skein_model::ids::TableName;
 use skein_model::plan::{Plan, Planned};
 use skein_model::shown::{self, number};
 use skein_node_api::Api;
@@ -41,7 +42,7 @@ pub(crate) async fn plan(Visit(api, visitor): Visit, Path(name): Path<String>) -
             html! {
                 @if let Some(difference) = &difference { (changes(difference)) }
                 h2 { "From source to target" }
-                (whole(&plan, sample))
+                (whole(&plan, &migrations::downstream(&api, &visitor.caller, &name, &plan)?, sample))
                 (link(&api, &visitor, &name))
             }
         }
@@ -54,12 +55,13 @@ pub(crate) async fn plan(Visit(api, visitor): Visit, Path(name): Path<String>) -
     Ok(subject.fixed_page(&visitor, "/plan", content))
 }
 
-/// A plan's diff, a sample of its rows and its notes. Everything else is folded away.
-pub(crate) fn whole(plan: &Plan, sample: Markup) -> Markup {
+/// A plan's diff, the tables downstream, a sample of its rows and its notes. Everything else is folded away.
+pub(crate) fn whole(plan: &Plan, downstream: &[TableName], sample: Markup) -> Markup {
     let batches: usize = plan.stages.iter().map(|stage| stage.batches.len()).sum();
     let notes = PlanDiff::further_notes(plan, true);
     html! {
         (diff::group(&DiffGroup::of_plan(plan, None), PlanDiff::UNCHANGED))
+        (diff::downstream(downstream))
         (sample)
         (titled_list("Notes", notes.iter().map(|note| prose(note))))
         details.on-request { summary { "All columns" } (schema::mapping(plan)) }

@@ -229,14 +229,13 @@ pub(super) async fn plan_of(planning: &Planning, name: &str) -> Result<Markup, A
         return Err(ApiError::invalid(format!("the plan of {name}"), why, "name one of the selected tables"));
     };
     let mut plans = std::pin::pin!(planning.plans(vec![wanted.clone()]));
-    let planned = plans.next().await.map(|planned| planned.planned);
+    let dataset = plans.next().await;
     Ok(html! {
         h2 { "Plan of " (wanted.0) }
-        @match planned {
-            Some(Planned::Ready(plan)) => { (migration::whole(&plan, html! {})) }
-            Some(Planned::Refused(refusal)) => { @for problem in &refusal.problems { (explained(problem)) } }
-            None => {}
-        }
+        @if let Some(dataset) = &dataset { @match &dataset.planned {
+            Planned::Ready(plan) => { (migration::whole(plan, &dataset.downstream, html! {})) }
+            Planned::Refused(refusal) => { @for problem in &refusal.problems { (explained(problem)) } }
+        } }
     })
 }
 

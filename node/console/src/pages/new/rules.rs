@@ -65,6 +65,7 @@ pub(super) fn step(sheet: &Sheet, known: &Known, sample: Markup) -> Markup {
             (checks(sheet))
             (approval(sheet))
             (follow(sheet))
+            (repositories(sheet))
             (cutover(sheet))
             (order(sheet))
         }
@@ -267,6 +268,19 @@ fn follow(sheet: &Sheet) -> Markup {
     folded("Follow", "for tables that are still being written", sheet.says(&["spec.follow"]), content)
 }
 
+fn repositories(sheet: &Sheet) -> Markup {
+    let list = "spec.repositories.include";
+    let content = html! {
+        div.columns {
+            (text(sheet, "spec.repositories.connection", "Connection of the repositories", hint("A connection to GitHub, GitLab or Gitea.")))
+            (text(sheet, "spec.repositories.catalog", "Catalog of the new tables", hint("Empty: the name of the target's connection.")))
+            (select(sheet, "spec.repositories.engine", "Engine of the SQL files", &[("spark", "Spark"), ("hive", "Hive")]))
+        }
+        div #rows-spec-repositories-include { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
+    };
+    folded("Repositories", "Skein edits the jobs and opens pull requests", sheet.says(&["spec.repositories"]), content)
+}
+
 fn cutover(sheet: &Sheet) -> Markup {
     let duration = |hint, example| Look { hint, example, ..Look::default() };
     let gates = Look {
@@ -281,11 +295,23 @@ fn cutover(sheet: &Sheet) -> Markup {
             (text(sheet, "spec.cutover.timeout", "Longest wait for the writers", duration("The cut-over is given up after this time. It must exceed the quiet time.", "1h")))
             (text(sheet, "spec.cutover.probation", "Probation", duration("How long the old table is watched before it can be retired.", "14d")))
         }
+        (tick(sheet, "spec.cutover.stop", "Skein stops and starts the writers with the source's command", ("command", "confirm")))
+        (tick(sheet, "spec.cutover.merge", "Skein merges the approved pull requests", ("true", "false")))
+        fieldset { legend { "Time slot" }
+            p.hint { "With a slot, Skein requests the cut-over by itself, and stops the writers only in the slot." }
+            div.columns {
+                (text(sheet, "spec.cutover.slot.at", "Begins at", Look { example: "02:00", ..Look::default() }))
+                (text(sheet, "spec.cutover.slot.length", "Length", Look { example: "2h", ..Look::default() }))
+                (text(sheet, "spec.cutover.slot.zone", "Time zone", Look { example: "UTC", ..Look::default() }))
+                (text(sheet, "spec.cutover.slot.days", "Days", Look { hint: "One per line. Empty: every day.", example: "sat", lines: Some(2), list: None }))
+            }
+        }
     };
     // Every new policy has required items, so they alone do not unfold the section.
     let is_open = sheet.says(&["spec.cutover.quiet", "spec.cutover.timeout", "spec.cutover.probation"])
+        || sheet.says(&["spec.cutover.stop", "spec.cutover.merge", "spec.cutover.slot"])
         || sheet.is_faulty("spec.cutover.require");
-    folded("Cut-over", "required checks, quiet time and probation", is_open, content)
+    folded("Cut-over", "required checks, quiet time, probation and time slot", is_open, content)
 }
 
 fn order(sheet: &Sheet) -> Markup {
@@ -316,6 +342,13 @@ pub(super) fn row(sheet: &Sheet, list: &str, index: usize) -> Markup {
         "spec.target.partitioning" => (
             field("column", "Column of the new table", listed("columns")),
             select(sheet, &at("transform"), "By", &TRANSFORMS),
+        ),
+        "spec.repositories.include" => (
+            field("name", "Repository", Look { example: "data/etl", ..Look::default() }),
+            html! {
+                (field("branch", "Branch", hint("Empty: its default branch.")))
+                (field("database", "Database of names without one", Look::default()))
+            },
         ),
         "spec.validate.rows" => (
             field("sql", "Must not be false", Look { example: "plays >= 0", ..Look::default() }),

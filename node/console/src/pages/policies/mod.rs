@@ -2,6 +2,7 @@
 
 mod next;
 pub(crate) mod proposals;
+pub(crate) mod repositories;
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ use skein_ledger::policies::PolicyRecord;
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::shown;
 use skein_node_api::Api;
-use skein_node_api::handlers::{edits, policies};
+use skein_node_api::handlers::{edits, migrations, policies};
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
     Condition, GenerationRow, GivenApproval, Page as Rows, PendingVersion, PolicyDetail, PolicyFilter, PolicyRow,
@@ -116,6 +117,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -
     let in_force = in_force.unwrap_or_default();
     let stages = StageCounts::of(&api, &row.name);
     let next = next::card(&api, &visitor, &row, step.as_ref(), &stages)?;
+    let followed = migrations::repositories::of_policy(&api, &visitor.caller, &row.name.0)?;
     let document = edits::yaml(&edits::start(&api.core, &visitor.caller, &row.name, Some(in_force.0))?)?;
     let content = html! {
         @if let Some(rejection) = &rejection { p.notice { (rejection) } }
@@ -132,6 +134,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -
                 }
             }
         }
+        (repositories::card(&followed))
         (history(&generations))
         h2 { "Document" @if in_force != row.generation { " in force (version " (in_force) ")" } }
         @if visitor.may_in(&row.owner, Permission::Operate) { p { a.button href={ "/console/new?policy=" (encoded(&row.name.0)) } {

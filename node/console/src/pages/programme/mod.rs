@@ -12,10 +12,10 @@ use skein_protocol::stage::TableStage;
 
 use super::cutover::cutovers;
 use super::fleet::{attention, bottleneck, welcome};
-use crate::Visit;
 use crate::live::{About, live};
 use crate::parts::page::{inside, local_time, time};
 use crate::parts::table::Table;
+use crate::{Visit, Visitor};
 
 pub(crate) async fn show(Visit(api, visitor): Visit) -> Markup {
     let found = bottleneck_of(&api.core, None, &visitor.caller.rights).await;
@@ -28,7 +28,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit) -> Markup {
             (scope(&overview))
             dl.tiles.stages { @for total in &overview.all.stages { (tile(total)) } (rows_tile(&overview)) }
             (cutovers::under_way(&api, &visitor))
-            @if !overview.blockers.is_empty() { (blockers(&overview)) }
+            @if !overview.blockers.is_empty() { (blockers(&visitor, &overview)) }
             @else if alarms.0.is_empty() { div.notice.good { p { "✓ Nothing needs a person." } } }
             (bottleneck::card(&found))
             div.columns { (course(&overview)) (grid(&overview)) }
@@ -83,10 +83,10 @@ fn list_link(total: &StageTotal) -> Markup {
     html! { a href={ "/console/migrations?" (total.query) } { (shown::number(total.tables)) span.unseen { " " (total.stage.name()) } } }
 }
 
-fn blockers(overview: &ProgrammeOverview) -> Markup {
+fn blockers(visitor: &Visitor, overview: &ProgrammeOverview) -> Markup {
     html! { section.card.needs aria-labelledby="needs" {
         h2 #needs { "Needs a person" }
-        ul { @for item in &overview.blockers { (inbox::line(item)) } }
+        ul { @for item in &overview.blockers { (inbox::line(visitor, item)) } }
         @if overview.more_blockers > 0 { p.below { a href=(inbox::AT) { (counted(overview.more_blockers, "more item")) } } }
     } }
 }

@@ -19,6 +19,19 @@ pub(crate) fn titled_list<T: Render>(title: &str, items: impl IntoIterator<Item 
     html! { @if items.peek().is_some() { h2 { (title) } (bullets(items)) } }
 }
 
+/// A link to a page of a forge. Any other scheme than HTTP could run a script, so such an address stays text.
+pub(crate) fn web_link(url: &str, label: impl Render) -> Markup {
+    html! {
+        @if url.starts_with("https://") || url.starts_with("http://") { a href=(url) rel="noreferrer" { (label) } }
+        @else { (label) }
+    }
+}
+
+/// The beginning of a commit's id, as long as the API's sentences have it.
+pub(crate) fn commit(id: &str) -> Markup {
+    html! { code title=(id) { (id.get(..12).unwrap_or(id)) } }
+}
+
 /// One figure of a `dl.tiles`. Its note can be empty.
 pub(crate) fn tile(name: &str, value: impl Render, note: impl Render) -> Markup {
     let note = note.render();
@@ -44,4 +57,19 @@ pub(crate) fn phase_links(phases: &BTreeMap<Phase, u32>, filter: &str) -> Markup
 pub(crate) fn some_names(names: &[TableName], most: usize, count: u64) -> Markup {
     let named: Vec<String> = names.iter().take(most).map(ToString::to_string).collect();
     shown::and_more(named.join(", "), count.saturating_sub(named.len() as u64)).render()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_address_of_the_web_becomes_a_link() {
+        for url in ["https://git.example/1", "http://git.example/1"] {
+            assert_eq!(web_link(url, "<b>").0, format!(r#"<a href="{url}" rel="noreferrer">&lt;b&gt;</a>"#));
+        }
+        for url in ["javascript:void(0)", "data:text/html,a", "//git.example/1", "/console", " https://a", ""] {
+            assert_eq!(web_link(url, "<b>").0, "&lt;b&gt;", "{url}");
+        }
+    }
 }

@@ -18,7 +18,7 @@ use skein_protocol::stage::TableStage;
 
 use super::notice::Notice;
 use crate::{Visitor, assets};
-pub(crate) use blocks::{bullets, page_links, phase_links, some_names, tile, titled_list};
+pub(crate) use blocks::{bullets, commit, page_links, phase_links, some_names, tile, titled_list, web_link};
 pub(crate) use skein_protocol::api::encoded;
 
 /// What waits for a visitor is counted up to this number: beyond it nobody asks how many more there are.

@@ -11,6 +11,7 @@ use skein_ledger::cutover::Cutover;
 use skein_ledger::definitions::Shared;
 use skein_ledger::fitness::Obstacle;
 use skein_ledger::members::HostFault;
+use skein_ledger::policies::PolicyRecord;
 use skein_model::ids::{NodeId, PolicyName};
 use skein_rpc::calls::ProbeCall;
 use tokio::time::{Instant, sleep, timeout};
@@ -51,7 +52,7 @@ impl Core {
     }
 
     /// Whether this node does the work on a policy's data that must run once in the fleet.
-    pub(crate) fn is_steward(&self, state: &State, policy: &PolicyName) -> bool {
+    pub fn is_steward(&self, state: &State, policy: &PolicyName) -> bool {
         state.policies().get(policy).is_some_and(|record| {
             self.steward(state, record.needs()) == Some(self.node) && self.may_work_on(state, record.needs())
         })
@@ -59,7 +60,14 @@ impl Core {
 
     /// Whether this node takes a cut-over's next step. If no node qualifies, the leader still lets it time out and resumes its writers.
     pub(crate) fn drives(&self, state: &State, cutover: &Cutover, next: &Next) -> bool {
-        let steward = state.policies().get(&cutover.policy).and_then(|record| self.steward(state, record.needs()));
+        let record = state.policies().get(&cutover.policy);
+        if matches!(next, Next::AskForges(_))
+            && let Some(needs) = record.map(PolicyRecord::repository_needs)
+            && let Some(steward) = self.steward(state, &needs)
+        {
+            return steward == self.node && self.may_work_on(state, &needs);
+        }
+        let steward = record.and_then(|record| self.steward(state, record.needs()));
         match steward {
             Some(_) => self.is_steward(state, &cutover.policy),
             None => self.ledger.is_leader() && !matches!(next, Next::Run(action, _) if *action != "resume"),

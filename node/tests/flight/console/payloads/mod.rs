@@ -104,6 +104,7 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
         ("/v1/migrations/{id}/anomalies", json!({ "partitions": ["dt=1"], "reason": "x" })),
         ("/v1/policies/{name}/consumers", json!({ "repository": "x", "scan": { "consumers": [], "unreadFiles": 1 } })),
         ("/v1/policies/{name}/accept", json!({ "answer": "fileNames", "reason": "x" })),
+        ("/v1/policies/{name}/answers", json!({ "repository": "x", "question": "x", "choice": 0, "reason": "x" })),
         ("/v1/policies/{name}/rewrites", json!({ "sql": "x", "reasons": ["x"], "catalog": "x", "tables": [] })),
         ("/v1/cutovers", json!({ "migrations": [id], "reason": "x" })),
         ("/v1/cutovers/{number}/decision", json!({ "decision": "abort", "reason": "x" })),

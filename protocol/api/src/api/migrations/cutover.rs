@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_decisions::cutover::blocker::{Blocker, BlockerKind};
-use skein_decisions::cutover::staging;
+use skein_decisions::cutover::{slot, staging};
 #[cfg(doc)]
 use skein_decisions::retire::Retirement;
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
@@ -51,7 +51,7 @@ pub struct CutoverDecisionRequest {
     /// In the confirmation that the writers are stopped: as in the request.
     #[serde(default)]
     pub ignore_writers: bool,
-    /// In that confirmation: as in the request.
+    /// In that confirmation: as in the request. In an approval, `confirmed` must have the commit of each of the `pullRequests`.
     #[serde(default)]
     pub commits: SeenCommits,
     /// Why, for the history.
@@ -107,8 +107,14 @@ pub struct CutoverView {
     pub waits_for: Option<CutoverDecision>,
     /// The decisions that the caller may make now.
     pub allowed: Vec<CutoverDecision>,
-    /// Why it was given up, why it went back to the last round, or why its command fails.
+    /// Why it was given up, why it went back to an earlier step, or why its present step does not end.
     pub problem: Option<Problem>,
+    /// The present or next time in which its writers may be stopped, until they are.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slot: Option<SlotView>,
+    /// The pull requests that its approval covers, or would cover now.
+    #[serde(default)]
+    pub pull_requests: Vec<PullView>,
     /// In a dry run: the code that still writes the sources, by the last scans.
     pub unmoved_writers: Vec<String>,
     /// The scans on which it relies. After its end, only those that have not been replaced since.
@@ -132,6 +138,49 @@ pub struct CutoverView {
     /// Its next step, or that of its tables after its end. Absent in a dry run and in lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<crate::api::NextStep>,
+}
+
+/// One occurrence of a policy's time slot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SlotView {
+    /// Its start, in milliseconds since 1970.
+    pub begins_millis: u64,
+    /// Its end. A cut-over whose writers are stopped by then goes on.
+    pub ends_millis: u64,
+}
+
+impl SlotView {
+    /// The slot that a cut-over is in at `now`, or waits for.
+    #[must_use]
+    pub fn of(state: &State, cutover: &Cutover, now: u64) -> Option<Self> {
+        if cutover.step > CutoverStep::Stop {
+            return None;
+        }
+        slot::present_or_next(state, cutover, now).map(|slot| Self { begins_millis: slot.start, ends_millis: slot.end })
+    }
+}
+
+/// A pull request of a cut-over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PullView {
+    /// The repository's name in the policy.
+    pub repository: String,
+    /// Its page.
+    pub url: String,
+    /// The id of its head commit.
+    pub commit: String,
+}
+
+impl PullView {
+    fn all(state: &State, cutover: &Cutover) -> Vec<Self> {
+        let mut pulls = cutover.commits.clone();
+        if cutover.step == CutoverStep::Approval {
+            pulls.extend(state.reviewed_commits(&cutover.policy));
+        }
+        pulls.into_iter().map(|(repository, pull)| Self { repository, url: pull.url, commit: pull.commit }).collect()
+    }
 }
 
 /// One step of a cut-over.
@@ -187,23 +236,40 @@ impl CutoverView {
                 _ => table.problem.as_deref().cloned(),
             },
         };
+        let pull_requests = PullView::all(state, cutover);
+        let slot = SlotView::of(state, cutover, now);
         let is_given_up = matches!(step, S::Resume | S::Aborted);
         let is_shown = |one: &S| match one {
             _ if is_given_up => cutover.began.contains_key(one),
             S::Approval => settings.approvals > 0,
+            S::Merge => !pull_requests.is_empty(),
             S::Switch => settings.has_command,
             _ => *one < S::Done,
         };
-        let steps =
-            [S::Approval, S::Verify, S::Stop, S::LastRound, S::Quiet, S::Proof, S::HandOver, S::Switch, S::Resume];
+        let steps = [
+            S::Approval,
+            S::Verify,
+            S::Stop,
+            S::LastRound,
+            S::Quiet,
+            S::Proof,
+            S::HandOver,
+            S::Merge,
+            S::Switch,
+            S::Resume,
+        ];
         let view = |step: S| CutoverStepView {
             step,
             name: step.name().to_owned(),
             what: what(step, &settings),
             began_at: cutover.began.get(&step).copied(),
         };
-        let blocker = Blocker::of_cutover(state, cutover);
+        let blocker = Blocker::of_cutover(state, cutover, now);
         let waits_for = Blocker::awaited_decision(cutover, blocker.as_ref());
+        let (routine, blocker) = match blocker {
+            Some(blocker) if blocker.is_routine => (Some(blocker.problem.why), None),
+            blocker => (None, blocker),
+        };
         let waited_millis = cutover.waited_millis(now);
         let waited = waited_millis.map(|millis| {
             format!(
@@ -218,6 +284,16 @@ impl CutoverView {
             }
             (Some(_), _) => "verified; waits until somebody confirms that the writers are stopped".to_owned(),
             _ if blocker.is_some() => format!("held up at the step `{}`", step.name()),
+            (_, S::Verify | S::Stop | S::Proof) if routine.is_some() => {
+                format!("waits, because {}", routine.unwrap_or_default())
+            }
+            (_, S::Verify) if cutover.problem.is_some() => "held up before its writers are stopped".to_owned(),
+            (_, S::Merge) if cutover.problem.is_some() => {
+                "its tables are cut over; the writers must stay stopped until the pull requests are merged".to_owned()
+            }
+            (_, S::MergeBack) => {
+                "its tables are back; the writers must stay stopped until the opposite pull requests are merged".to_owned()
+            }
             (_, S::Approval) => "begins as soon as its tables are idle".to_owned(),
             (_, S::Done) => format!("done at {}", shown::time(cutover.since())),
             (_, S::Aborted) => format!("given up at {}", shown::time(cutover.since())),
@@ -258,6 +334,8 @@ impl CutoverView {
             waits_for,
             allowed: Vec::new(),
             problem: blocker.map(|blocker| blocker.problem).or_else(|| cutover.problem.clone()),
+            slot,
+            pull_requests,
             unmoved_writers: Vec::new(),
             scans: JudgedScan::all(state, &cutover.policy, if step.is_end() { cutover.since() } else { u64::MAX }),
             readiness: Vec::new(),
@@ -326,7 +404,8 @@ fn what(step: CutoverStep, settings: &CutoverSettings) -> String {
             } else {
                 "People stop the writers, and one confirms it"
             };
-            format!("{who}. They wait for {} at most.", time(settings.timeout_millis))
+            let when = if settings.has_slot { ", within the policy's slot" } else { "" };
+            format!("{who}{when}. They wait for {} at most.", time(settings.timeout_millis))
         }
         CutoverStep::LastRound => "The last changes are copied.".to_owned(),
         CutoverStep::Quiet => format!("No source may change for {}.", time(settings.quiet_millis)),
@@ -335,6 +414,8 @@ fn what(step: CutoverStep, settings: &CutoverSettings) -> String {
             let names = if settings.rename { ", and takes its source's name" } else { "" };
             format!("Each table gets a tag{names}. Its probation lasts {}.", time(settings.probation_millis))
         }
+        CutoverStep::Merge if settings.merges => "Skein merges each pull request at its approved commit.".to_owned(),
+        CutoverStep::Merge => "People merge the pull requests, while the writers stay stopped.".to_owned(),
         CutoverStep::Switch => "The command starts the writers on the new tables.".to_owned(),
         _ => "The command starts the writers on the old tables.".to_owned(),
     }

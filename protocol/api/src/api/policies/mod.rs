@@ -98,6 +98,9 @@ pub struct PlannedDataset {
     /// How the target will differ from the source; absent for a refusal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diff: Option<diff::PlanDiff>,
+    /// If the plan masks, filters or deduplicates: the tables that the team's scanned jobs compute from its source.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub downstream: Vec<TableName>,
 }
 
 /// The query for a plan's source files.

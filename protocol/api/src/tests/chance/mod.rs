@@ -324,9 +324,13 @@ fn of_finishing(chance: &mut Random, state: &State) -> Option<Entry> {
                 ]);
                 Entry::CutoverAdvanced { number, migrations, turn, to, problem: None }
             }
-            _ if chance.one_in(40) => {
-                Entry::CutoverDecided { number, migrations, decision: CutoverDecision::Abort, reason }
-            }
+            _ if chance.one_in(40) => Entry::CutoverDecided {
+                number,
+                migrations,
+                decision: CutoverDecision::Abort,
+                reason,
+                commits: [].into(),
+            },
             Next::Go(to, problem) => Entry::CutoverAdvanced { number, migrations, turn, to, problem },
             Next::Run(_, to) => Entry::CutoverAdvanced { number, migrations, turn, to, problem: None },
             _ if matches!(cutover.step, CutoverStep::Approval | CutoverStep::Stop) => Entry::CutoverDecided {
@@ -334,6 +338,7 @@ fn of_finishing(chance: &mut Random, state: &State) -> Option<Entry> {
                 migrations,
                 decision: chance.pick(&[CutoverDecision::Approve, CutoverDecision::Confirm]),
                 reason,
+                commits: [].into(),
             },
             _ => {
                 let table = state.migration(chance.pick(&migrations))?;

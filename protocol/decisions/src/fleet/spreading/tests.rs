@@ -37,7 +37,7 @@ fn due(scenario: &Scenario) -> Vec<Entry> {
 
 /// The followed tables of each node.
 fn counts(scenario: &Scenario) -> Vec<usize> {
-    let owned = |node| scenario.state.followed().filter(|table| table.owner == node).count();
+    let owned = |node| scenario.state.followed_tables().filter(|table| table.owner == node).count();
     scenario.state.active().map(|member| owned(member.node)).collect()
 }
 

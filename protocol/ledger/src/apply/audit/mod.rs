@@ -70,6 +70,7 @@ pub(super) fn has_room(state: &State, entry: &Entry) -> Result<(), Problem> {
             | Entry::AnomaliesMarked { .. }
             | Entry::ConsumersReported { .. }
             | Entry::UsageReported(_)
+            | Entry::CodeQuestionAnswered { .. }
             | Entry::AccessTokenIssued { .. }
             | Entry::SignedIn { .. }
             | Entry::PersonSignedIn { .. }
@@ -260,7 +261,14 @@ fn changes<'a>(state: &State, stamp: Stamp<'_>, entry: &'a Entry, answer: &Answe
             };
             (Change::in_policy(Action::ConsumersReported, policy, subject), "")
         }
+        Entry::CodeQuestionAnswered { policy, repository, question, reason, .. } => {
+            let answer = state.followed(policy, repository).and_then(|record| record.answers.get(question));
+            let subject = format!("{repository}: {}", answer.map_or(question, |answer| &answer.line));
+            (Change::in_policy(Action::QuestionAnswered, policy, subject), reason.as_str())
+        }
         Entry::NodeNamed { .. }
+        | Entry::RepositoryFollowed { .. }
+        | Entry::CutoverPostponed { .. }
         | Entry::Declared(..)
         | Entry::FaultsFound(..)
         | Entry::Exported { .. }

@@ -2,7 +2,7 @@
 
 pub(super) mod reverts;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
@@ -30,7 +30,12 @@ impl State {
             |why: String, next| Err(Problem::new(Code::WrongPhase, "the cut-over", why, next).of(&migration.dataset));
         self.has_rounds(migration, "the cut-over")?;
         self.has_essential_documents(migration, "the cut-over")?;
-        if let Some(open) = self.cutover_of(migration).filter(|cutover| !cutover.step.is_end()) {
+        let mut open = self.cutover_of(migration).filter(|cutover| !cutover.step.is_end());
+        // A repository has one pull request at a time, which two cut-overs cannot share.
+        if self.record_of(migration).is_some_and(|record| record.repositories().is_some()) {
+            open = self.cutovers.values().find(|cutover| cutover.policy == migration.policy && !cutover.step.is_end());
+        }
+        if let Some(open) = open {
             return refuse(format!("cut-over {} is under way", open.number), "`skein cutovers` shows it");
         }
         if let Some(record) = self.record_of(migration).filter(|record| record.pending().is_some()) {
@@ -85,6 +90,7 @@ impl Cutover {
             CutoverDecision::Approve => {
                 self.step == S::Approval && self.approved_by.len() < self.settings.approvals.into()
             }
+            CutoverDecision::Confirm if matches!(self.step, S::Merge | S::MergeBack) => self.problem.is_some(),
             CutoverDecision::Confirm if self.settings.has_command => {
                 matches!(self.step, S::Stop | S::Switch | S::Resume | S::SwitchBack) && self.problem.is_some()
             }
@@ -96,6 +102,11 @@ impl Cutover {
             return Err(Problem::new(Code::WrongPhase, what, why, "`skein cutovers` shows what it waits for"));
         }
         self.needs_another(decision, actor, is_same_person)
+    }
+
+    fn forget_approvals(&mut self) {
+        self.approved_by.clear();
+        self.commits.clear();
     }
 
     /// Refuses an approval by a person who has requested or approved the cut-over.
@@ -170,6 +181,7 @@ pub(super) fn decided(
     stamp: Stamp<'_>,
     (number, tables): (u64, &[MigrationId]),
     decision: CutoverDecision,
+    commits: &BTreeMap<String, String>,
     reason: &str,
 ) -> Applied {
     let mut cutover = named(state, number, tables)?;
@@ -180,6 +192,17 @@ pub(super) fn decided(
     {
         return Err(problem);
     }
+    match decision {
+        CutoverDecision::Approve => cover_commits(state, &mut cutover, commits)?,
+        CutoverDecision::Confirm => {
+            if let Some(repository) = cutover.unapproved_repository(state) {
+                let why = format!("the pull request of {repository} has changed since the approval");
+                let next = "let the writers go on with the old tables, and have it approved again";
+                return Err(Problem::new(Code::PlanChanged, format!("cut-over {number}"), why, next));
+            }
+        }
+        CutoverDecision::Abort => cutover.is_declined = cutover.settings.has_slot,
+    }
     let given = reason.to_owned();
     let (event, to) = match (decision, cutover.step) {
         (CutoverDecision::Approve, _) => (HistoryEvent::CutoverApproved { number, reason: given }, None),
@@ -188,6 +211,9 @@ pub(super) fn decided(
         }
         (CutoverDecision::Confirm, CutoverStep::Stop) => {
             (HistoryEvent::WritersStopped { number, reason: given }, Some(CutoverStep::LastRound))
+        }
+        (CutoverDecision::Confirm, CutoverStep::Merge | CutoverStep::MergeBack) => {
+            (HistoryEvent::MergesConfirmed { number, reason: given }, Some(cutover.after_merges()))
         }
         (CutoverDecision::Confirm, CutoverStep::Switch | CutoverStep::SwitchBack) => {
             (HistoryEvent::WritersStarted { number, reason: given }, Some(CutoverStep::Done))
@@ -210,6 +236,22 @@ pub(super) fn decided(
     Ok(Answer::Applied)
 }
 
+/// Binds an approval to the open pull requests, which must be those that the approver has `seen`.
+fn cover_commits(state: &State, cutover: &mut Cutover, seen: &BTreeMap<String, String>) -> Result<(), Problem> {
+    let open = state.reviewed_commits(&cutover.policy);
+    let differs = |name: &&String| open.get(*name).map(|pull| &pull.commit) != seen.get(*name);
+    if let Some(repository) = open.keys().chain(seen.keys()).find(differs) {
+        let why = format!("the approval does not name the present commit of the pull request of {repository}");
+        let next = "review the pull request, and approve again (with its commit in `commits.confirmed` in the API)";
+        return Err(Problem::new(Code::PlanChanged, format!("cut-over {}", cutover.number), why, next));
+    }
+    if cutover.unapproved_repository(state).is_some() {
+        cutover.forget_approvals();
+    }
+    cutover.commits.extend(open);
+    Ok(())
+}
+
 pub(super) fn advanced(
     state: &mut State,
     stamp: Stamp<'_>,
@@ -220,7 +262,15 @@ pub(super) fn advanced(
     use CutoverStep as S;
     let mut cutover = named(state, number, tables)?;
     let is_free = |table: &Migration| table.phase == Phase::Committed && table.task().is_none();
+    let is_handed_over = || cutover.migrations(state).all(|table| table.task().is_none());
     let fits = match (cutover.step, to) {
+        (S::Approval | S::Verify | S::Stop, S::Approval) => cutover.stopped_at.is_none() && problem.is_some(),
+        (S::Verify | S::Stop | S::Proof | S::Merge | S::MergeBack, _) if to == cutover.step && problem.is_some() => {
+            true
+        }
+        (S::Stop, S::Verify) => {
+            cutover.settings.has_slot && cutover.stopped_at.is_none() && cutover.migrations(state).all(is_free)
+        }
         (S::Approval, S::Verify) => {
             cutover.approved_by.len() >= cutover.settings.approvals.into() && cutover.migrations(state).all(is_free)
         }
@@ -236,12 +286,16 @@ pub(super) fn advanced(
         (S::LastRound, S::Quiet) | (S::Proof, S::LastRound) => cutover.is_idle(state),
         (S::Quiet, S::Proof) => cutover.is_idle(state) && cutover.rounds == cutover.rounds_now(state),
         (S::Proof, S::HandOver) => cutover.is_proved(state),
-        (S::HandOver, S::Switch | S::Done) => cutover.migrations(state).all(|table| table.task().is_none()),
+        (S::HandOver, S::Switch | S::Done) => cutover.commits.is_empty() && is_handed_over(),
+        (S::HandOver, S::Merge) => !cutover.commits.is_empty() && is_handed_over(),
+        (S::Merge | S::MergeBack, _) => to == cutover.after_merges(),
         (from, _) => from < S::HandOver && to == cutover.way_out(),
     };
     let is_there = |table: &Migration| cutover.is_last_of(table) && table.is_published();
     let begins_work = matches!(to, S::Verify | S::LastRound | S::Proof | S::HandOver);
-    if cutover.turn != turn || !fits || begins_work && !cutover.migrations(state).all(is_there) {
+    let is_unapproved =
+        matches!(to, S::Verify | S::Stop | S::HandOver) && cutover.unapproved_repository(state).is_some();
+    if cutover.turn != turn || !fits || is_unapproved || begins_work && !cutover.migrations(state).all(is_there) {
         let why = format!("it is at the step `{}`, and its tables do not allow `{}`", cutover.step.name(), to.name());
         return Err(Problem::new(
             Code::WrongPhase,
@@ -250,7 +304,7 @@ pub(super) fn advanced(
             "nothing: the leader decides again",
         ));
     }
-    if to == cutover.step {
+    if to == cutover.step && to != S::Approval {
         cutover.problem = problem.cloned();
         state.cutovers.insert(number, cutover);
     } else {
@@ -271,6 +325,13 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
     if from.is_reverting() && to == S::Done {
         return reverts::ended(state, stamp, cutover);
     }
+    if to == S::Approval {
+        cutover.forget_approvals();
+        cutover.began.clear();
+    } else if from == S::Approval && to == S::Verify && cutover.approved_by.is_empty() {
+        // It needs no approval, but its writers must still wait for the pull requests.
+        cutover.commits = state.reviewed_commits(&cutover.policy);
+    }
     let is_first = cutover.began.insert(to, stamp.at_millis).is_none();
     let gives_up = from < S::HandOver && matches!(to, S::Resume | S::Aborted);
     // A note on a late writer stays until the proof holds, and the reason for giving up stays for good.
@@ -280,7 +341,7 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
         cutover.stopped_at.get_or_insert(stamp.at_millis);
     }
     (cutover.step, cutover.turn, cutover.rounds) = (to, cutover.turn + 1, cutover.rounds_now(state));
-    let because = cutover.problem.as_ref().filter(|_| gives_up).map_or("", |problem| &problem.why);
+    let because = cutover.problem.as_ref().filter(|_| gives_up || to == S::Approval).map_or("", |problem| &problem.why);
     let event = HistoryEvent::CutoverStepBegan { number, step: to, why: because.to_owned() };
     // A confirmation is recorded after a sync, which has listed the sources with their writers stopped.
     let is_synced = stamp.format >= Format::SINGLE_LAST_ROUND && from == S::Stop && !cutover.settings.has_command;

@@ -27,7 +27,7 @@ impl State {
         }
         let interrupts = cutover.is_some_and(|cutover| match cutover.step {
             CutoverStep::HandOver => cutover.migrations(self).any(|table| table.phase != Phase::Committed),
-            step => step == CutoverStep::Revert,
+            step => matches!(step, CutoverStep::Merge | CutoverStep::Revert),
         });
         self.check_task(table, &Task::Revert, now, interrupts).map(|()| true)
     }
@@ -43,7 +43,7 @@ impl State {
         left.into_values().filter(|table| !table.is_back() && !named.contains(&table.id)).collect()
     }
 
-    /// Refuses a revert of `named` that leaves out a table which is on neither side.
+    /// Refuses a revert of `named` that leaves out a table which is on neither side, or which shares its pull requests.
     ///
     /// # Errors
     /// `WRONG_PHASE`.
@@ -51,7 +51,14 @@ impl State {
         let is_in_between = |table: &&Migration| {
             table.task() == Some(&Task::Revert) || table.revert_order().is_some() && table.handover().is_none()
         };
-        let Some(table) = self.left_by_revert(named).into_iter().find(is_in_between) else { return Ok(()) };
+        let left = self.left_by_revert(named);
+        let has_commits = |table: &Migration| self.cutover_of(table).is_some_and(|cutover| !cutover.commits.is_empty());
+        if let Some(table) = left.iter().find(|table| has_commits(table)) {
+            let why = "the same pull requests move the jobs of all tables of its cut-over, so it cannot stay cut over";
+            let next = "revert all of them, as with --policy. That is possible only until one is retired";
+            return Err(Problem::new(Code::WrongPhase, "the revert", why, next).of(&table.dataset));
+        }
+        let Some(table) = left.into_iter().find(is_in_between) else { return Ok(()) };
         let why = "an earlier revert has left it between the old and the new table, so it cannot stay cut over";
         Err(Problem::new(Code::WrongPhase, "the revert", why, "name it too").of(&table.dataset))
     }
@@ -97,10 +104,12 @@ impl Cutover {
         let mut tables = self.reverted_tables(state);
         if tables.clone().all(|table| table.revert_order().is_none()) {
             let has_writers = tables.any(|table| self.is_last_of(table) && table.is_back());
-            return Some(if self.settings.has_command && has_writers {
-                CutoverStep::SwitchBack
-            } else {
+            return Some(if !has_writers {
                 CutoverStep::Done
+            } else if self.commits.is_empty() {
+                self.after_merges()
+            } else {
+                CutoverStep::MergeBack
             });
         }
         tables.all(|table| table.handover().is_some() && table.task().is_none()).then_some(CutoverStep::Done)
@@ -135,6 +144,9 @@ pub(in crate::apply) fn requested(
     let left: Vec<MigrationId> = state.left_by_revert(&named).iter().map(|table| table.id).collect();
     let cutovers: Vec<Cutover> = state.cutovers_of(&named).into_iter().cloned().collect();
     for mut cutover in cutovers {
+        if cutover.step == CutoverStep::Merge {
+            cutover.problem = None;
+        }
         if !cutover.step.is_reverting() {
             cutover.step = CutoverStep::Revert;
             cutover.turn += 1;

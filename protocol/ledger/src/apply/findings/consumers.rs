@@ -16,6 +16,8 @@ const MAX_OF_REPOSITORY: usize = 5_000;
 
 const MAX_IN_ALL: usize = 100_000;
 const MAX_OF_COMMIT: usize = 100;
+/// Most names of jobs, added up over the uses of one repository.
+const MAX_JOB_NAMES: usize = 50_000;
 
 impl RepositoryScan {
     /// Uncommitted files have no id, so they never count as the same.
@@ -46,7 +48,12 @@ impl RepositoryScan {
         if paths.len() > MAX_OF_REPOSITORY {
             return Err(format!("it names more than {MAX_OF_REPOSITORY} paths"));
         }
-        let mut texts = texts.chain(of_commit).chain(paths).map(String::as_str).chain(url).chain([repository]);
+        let jobs = self.consumers.iter().flat_map(|one| &one.run_by);
+        if jobs.clone().count() > MAX_JOB_NAMES {
+            return Err(format!("its uses name their jobs more than {MAX_JOB_NAMES} times"));
+        }
+        let mut texts =
+            texts.chain(jobs).chain(of_commit).chain(paths).map(String::as_str).chain(url).chain([repository]);
         if repository.is_empty() || texts.any(|text| text.chars().count() > MAX_TEXT_CHARS) {
             return Err(format!("its name is empty, or a string has more than {MAX_TEXT_CHARS} characters"));
         }
@@ -65,6 +72,26 @@ impl RepositoryScan {
 
 /// Applies [`crate::Entry::ConsumersReported`].
 pub(in crate::apply) fn reported(
+    state: &mut State,
+    at_millis: u64,
+    policy: &PolicyName,
+    report: &ConsumersReport,
+) -> Result<Answer, Problem> {
+    let has_only_results = report.scan.is_none() && !report.results.is_empty();
+    let remote = report.scan.as_ref().and_then(RepositoryScan::remote_name);
+    let followed = state
+        .followed_scans(policy)
+        .find(|(name, scan, _)| *name == report.repository || remote.is_some() && scan.remote_name() == remote);
+    if !has_only_results && let Some((name, ..)) = followed {
+        let why = format!("policy {policy} names it, so the fleet scans it at each commit");
+        let next = "push your changes, or take it out of the policy's `repositories`";
+        return Err(Problem::new(Code::WrongPhase, format!("repository {name}"), why, next));
+    }
+    record(state, at_millis, policy, report)
+}
+
+/// Records a report of a person, or of the node that follows the repository.
+pub(super) fn record(
     state: &mut State,
     at_millis: u64,
     policy: &PolicyName,

@@ -3,5 +3,6 @@
 pub(super) mod assessments;
 pub(super) mod consumers;
 pub(super) mod expected;
+pub(super) mod repositories;
 pub(super) mod usage;
 pub(super) mod warnings;

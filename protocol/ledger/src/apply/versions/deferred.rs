@@ -80,7 +80,7 @@ pub(in crate::apply) fn repeat_sync_after_approval(state: &mut State, id: Migrat
 /// format 11 left it, and is put in force in the same way.
 pub(super) fn carry_out(state: &mut State, stamp: Stamp<'_>, name: &PolicyName) {
     let Some(known) = state.policies.get(name) else { return };
-    let mut record = PolicyRecord { needs: Default::default(), ..known.clone() };
+    let mut record = PolicyRecord { cached: Default::default(), ..known.clone() };
     let Some(pending) = &mut record.proposed else { return };
     let Some(DeferredApply { owner, is_narrow }) = pending.deferred.take() else { return };
     let policy = pending.policy.clone();

@@ -48,7 +48,7 @@ pub(super) fn next_record(
         approvals: Vec::new(),
         proposed: None,
         versions: known.map(|known| known.versions.clone()).unwrap_or_default(),
-        needs: Default::default(),
+        cached: Default::default(),
     };
     if stamp.format < Format::POLICY_VERSIONS {
         return record;
@@ -276,7 +276,7 @@ pub(super) fn enact_if_approved(state: &mut State, stamp: Stamp<'_>, name: &Poli
     record.policy = AppliedPolicy { datasets: Vec::new(), ..policy.clone() };
     record.authors = authors;
     record.approvals = approvals;
-    record.needs = Default::default();
+    record.cached = Default::default();
     history::decided(record);
     let current = current_migrations(state, name);
     for id in &current {
@@ -348,7 +348,7 @@ pub(super) fn reject(state: &mut State, stamp: Stamp<'_>, name: &PolicyName, rea
     pending.rejection = Some(VersionRejection { by, at_millis: stamp.at_millis, reason: reason.to_owned() });
     let document = pending.policy.hash;
     state.policies.entry(name.clone()).and_modify(|record| {
-        record.needs = Default::default();
+        record.cached = Default::default();
         history::decided(record);
     });
     for id in current_migrations(state, name) {

@@ -131,8 +131,11 @@ pub enum HistoryEvent {
     WritersStopped { number: u64, reason: String },
     /// A person confirmed that its writers are started.
     WritersStarted { number: u64, reason: String },
-    /// Its cut-over reached a `step` for the first time. `why` is empty unless the step gives the cut-over up.
+    /// Its cut-over reached a `step` for the first time. `why` is empty unless the step gives the cut-over up, or
+    /// asks for a new approval.
     CutoverStepBegan { number: u64, step: CutoverStep, why: String },
+    /// A person let its cut-over go on, although Skein had not seen every pull request merged.
+    MergesConfirmed { number: u64, reason: String },
 }
 
 impl HistoryEvent {

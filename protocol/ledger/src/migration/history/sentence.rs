@@ -106,6 +106,9 @@ impl HistoryEvent {
             Self::WritersStarted { number, reason } => {
                 with_reason(&format!("cut-over {number} has its writers started"), reason)
             }
+            Self::MergesConfirmed { number, reason } => {
+                with_reason(&format!("cut-over {number} has its pull requests settled by hand"), reason)
+            }
             Self::CutoverStepBegan { number, step, why } => {
                 with_reason(&format!("cut-over {number}: {}", step.name()), why)
             }

@@ -37,7 +37,7 @@ impl State {
     }
 
     /// The migrations that Skein [follows](Self::follows).
-    pub fn followed(&self) -> impl Iterator<Item = &Migration> {
+    pub fn followed_tables(&self) -> impl Iterator<Item = &Migration> {
         self.with_rounds(self.following_policies().flat_map(|policy| policy.followable.values()))
     }
 

@@ -9,10 +9,11 @@ use crate::output::{self, note};
 
 const ASKED_AT_ONCE: usize = 16;
 
-/// The heads of the repositories that git can reach from here.
+/// The heads of the repositories that git can reach from here. The fleet checks those that it follows itself.
 pub(super) fn seen(scans: &[JudgedScan]) -> SeenCommits {
     let heads_of = |scan: &JudgedScan| Some((scan.repository.clone(), remote_heads(scan.commit.as_ref()?)?));
     let mut seen = SeenCommits::default();
+    let scans = Vec::from_iter(scans.iter().filter(|scan| !scan.is_followed));
     for some in scans.chunks(ASKED_AT_ONCE) {
         std::thread::scope(|scope| {
             let calls: Vec<_> = some.iter().map(|scan| scope.spawn(move || heads_of(scan))).collect();

@@ -15,6 +15,7 @@ use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{
     Condition, CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, MigrationRow, NextKind,
 };
+use skein_protocol::consumers::SeenCommits;
 use skein_protocol::readiness::ReadinessState;
 
 use super::selection::{Selection, SkippedTable};
@@ -120,7 +121,7 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         client.post("/v1/cutovers", &CutoverRequest { migrations, dry_run: false, quick: true, ..request })?;
     if may_ask && cutover.allowed.contains(&CutoverDecision::Approve) {
         // This person has just agreed to the same cut-over.
-        let approved = send_checked(client, cutover.number, CutoverDecision::Approve, arguments)?;
+        let approved = send(client, cutover.number, &approval(&preview, &arguments.reason))?;
         cutover = CutoverView { skipped: cutover.skipped, ..approved };
     }
     cutover.skipped.extend(preview.skipped);
@@ -140,6 +141,12 @@ fn read(client: &Client, number: u64) -> Result<CutoverView> {
 
 pub(crate) fn send(client: &Client, number: u64, request: &CutoverDecisionRequest) -> Result<CutoverView> {
     client.post(&format!("/v1/cutovers/{number}/decision"), request)
+}
+
+/// An approval of the commits in `shown`. The node refuses it if a pull request has others by now.
+fn approval(shown: &CutoverView, reason: &str) -> CutoverDecisionRequest {
+    let commits = SeenCommits::confirming(&shown.scans);
+    CutoverDecisionRequest { commits, ..CutoverDecisionRequest::new(CutoverDecision::Approve, reason) }
 }
 
 /// Sends a decision. The confirmation that the writers are stopped also says which code will run.
@@ -175,12 +182,15 @@ fn accompany(client: &Client, mut cutover: CutoverView, arguments: &CutoverArgs)
             _ => "Stop every job that writes these tables. Are they all stopped?",
         };
         note!("\n{}", verdict(&cutover));
-        output::tell(&view::tables(10, &cutover));
+        output::tell(&(view::tables(10, &cutover) + &view::delivery(&cutover)));
         if !confirm(question, false)? {
             break;
         }
-        cutover =
-            CutoverView { skipped: cutover.skipped, ..send_checked(client, cutover.number, decision, arguments)? };
+        let decided = match decision {
+            CutoverDecision::Approve => send(client, cutover.number, &approval(&cutover, &arguments.reason))?,
+            _ => send_checked(client, cutover.number, decision, arguments)?,
+        };
+        cutover = CutoverView { skipped: cutover.skipped, ..decided };
     }
     follow(client, cutover)
 }
@@ -268,9 +278,17 @@ fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision) -
     };
     if is_confirmation {
         let cutover = read(client, number)?;
-        if cutover.step > CutoverStep::Stop && !cutover.step.is_reverting() && !cutover.settings.has_command {
+        let may_be_confirmed =
+            cutover.step.is_reverting() || cutover.step == CutoverStep::Merge && cutover.problem.is_some();
+        if cutover.step > CutoverStep::Stop && !may_be_confirmed && !cutover.settings.has_command {
             return follow(client, cutover);
         }
+    }
+    if decision == CutoverDecision::Approve
+        && let cutover = read(client, number)?
+        && !cutover.pull_requests.is_empty()
+    {
+        return approve(client, &cutover, &arguments.reason, arguments.yes);
     }
     let cutover = send_checked(client, number, decision, arguments)?;
     if decision == CutoverDecision::Approve {
@@ -303,12 +321,14 @@ pub(crate) fn waiting_for_approval(client: &Client, choice: &Choice) -> Result<O
 
 /// Shows a waiting cut-over, asks unless `yes`, and approves it.
 pub(crate) fn approve(client: &Client, cutover: &CutoverView, reason: &str, yes: bool) -> Result<Exit> {
-    if !yes {
+    if yes {
+        output::tell(&view::delivery(cutover));
+    } else {
         note!("{}", verdict(cutover));
         output::tell(&(text(cutover) + &output::section(&view::course(cutover))));
     }
     require_consent(&format!("approve cut-over {}?", cutover.number), yes)?;
-    show_approved(send(client, cutover.number, &CutoverDecisionRequest::new(CutoverDecision::Approve, reason))?)
+    show_approved(send(client, cutover.number, &approval(cutover, reason))?)
 }
 
 fn show_approved(mut cutover: CutoverView) -> Result<Exit> {
@@ -336,6 +356,14 @@ fn follow(client: &Client, cutover: CutoverView) -> Result<Exit> {
     Ok(Exit::NotCommitted.unless(cutover.step == CutoverStep::Done))
 }
 
+/// Whether it waits for its slot, or for pull requests that a person must merge.
+fn waits_long(cutover: &CutoverView) -> bool {
+    match cutover.step {
+        CutoverStep::Merge | CutoverStep::MergeBack => cutover.problem.is_some(),
+        _ => cutover.stopped_at.is_none() && cutover.slot.as_ref().is_some_and(|slot| slot.begins_millis > cutover.now),
+    }
+}
+
 pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<CutoverView> {
     let skipped = std::mem::take(&mut cutover.skipped);
     let (mut progress, mut told) = (Progress::new(), None);
@@ -344,7 +372,7 @@ pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<Cu
         matches!(cutover.step, CutoverStep::Approval | CutoverStep::HandOver | CutoverStep::Revert)
             && cutover.tables.iter().any(|table| table.problem.is_some())
     };
-    while !cutover.step.is_end() && cutover.waits_for.is_none() && !is_stuck(&cutover) {
+    while !cutover.step.is_end() && cutover.waits_for.is_none() && !is_stuck(&cutover) && !waits_long(&cutover) {
         if let Some(problem) = cutover.problem.as_ref().filter(|_| told != cutover.problem) {
             progress.end(&output::one_line(&format!("{}: {}. {}", problem.what, problem.why, problem.next)));
             told.clone_from(&cutover.problem);

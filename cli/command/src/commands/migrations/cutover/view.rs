@@ -87,7 +87,8 @@ fn steps(cutover: &CutoverView) -> String {
 /// The main steps in a paragraph, for a person who is asked to agree to them.
 pub(super) fn course(cutover: &CutoverView) -> String {
     use CutoverStep as S;
-    let main = cutover.steps.iter().filter(|one| matches!(one.step, S::Verify | S::Stop | S::Quiet | S::HandOver));
+    let main =
+        cutover.steps.iter().filter(|one| matches!(one.step, S::Verify | S::Stop | S::Quiet | S::HandOver | S::Merge));
     output::fitted(&main.map(|one| &one.what).join(" ")) + "\n"
 }
 
@@ -104,6 +105,21 @@ pub(super) fn tables(lines: usize, cutover: &CutoverView) -> String {
         tables.row(&[&table.dataset, &table.target, &table.summary]);
     }
     tables.limited(lines, "tables")
+}
+
+/// The slot, and every pull request with its commit. An approval covers them all, so none is cut.
+pub(super) fn delivery(cutover: &CutoverView) -> String {
+    let mut text = String::new();
+    if let Some(slot) = &cutover.slot {
+        let times = format!("{} to {}", output::time(slot.begins_millis), output::time(slot.ends_millis));
+        text += &field("slot", KEYS, &times);
+    }
+    let key = if cutover.settings.merges { "merges" } else { "reviewed" };
+    for pull in &cutover.pull_requests {
+        let commit = pull.commit.get(..12).unwrap_or(&pull.commit);
+        text += &field(key, KEYS, &format!("{} at commit {commit}: {}", pull.repository, pull.url));
+    }
+    text
 }
 
 fn problems(tables: &[CutoverTable]) -> impl Iterator<Item = (&TableName, &Problem)> {
@@ -135,8 +151,10 @@ pub(super) fn text(cutover: &CutoverView) -> String {
         blockers += &output::fitted(&format!("{count} held up by a required item below: {names}\n"));
         blockers += &field("  to do", KEYS, &problem.next);
     }
-    let scans = some_of(cutover.scans.iter().map(|scan| &scan.summary));
-    let scans = if scans.is_empty() { scans } else { field("scanned", KEYS, &scans) };
+    let has_pull = |repository: &String| cutover.pull_requests.iter().any(|pull| pull.repository == *repository);
+    let scans = some_of(cutover.scans.iter().filter(|scan| !has_pull(&scan.repository)).map(|scan| &scan.summary));
+    let mut scans = if scans.is_empty() { scans } else { field("scanned", KEYS, &scans) };
+    scans += &delivery(cutover);
     let risks = cutover.tables.iter().filter_map(|table| Some((table.warning.as_ref()?, &table.dataset)));
     output::sections(
         if cutover.number == 0 { PREVIEW_LINES } else { CUTOVER_LINES },

@@ -94,6 +94,7 @@ fn probe_service(files: &Files, subject: &Subject, request: &ProbeRequest) -> Re
                 }
             }
         }
+        Client::Forge(_) => {}
         Client::Witness(config, _) => {
             if request.reaches_engine
                 && let Ok(at) = config.destination()
@@ -122,7 +123,9 @@ fn probe_places(files: &Files, config: &Connection, in_use: &[String]) -> Result
             return Ok(());
         }
         Connection::Iceberg(lake) => (Some(&lake.warehouse), &lake.allowed_roots),
-        Connection::HiveServer2(_) => return Ok(()),
+        Connection::HiveServer2(_) | Connection::GitHub(_) | Connection::GitLab(_) | Connection::Gitea(_) => {
+            return Ok(());
+        }
     };
     for place in config.places() {
         let is_bound = allowed_roots.contains(&place) && warehouse != Some(&place);

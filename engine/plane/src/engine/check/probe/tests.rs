@@ -183,3 +183,12 @@ fn the_probe_of_scratch_space_leaves_nothing_and_fails_without_its_folder() {
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
     assert_eq!(probe_scratch(&files, &folder.path().join("missing")).unwrap_err().code(), Code::Io);
 }
+
+#[tokio::test]
+async fn a_forge_is_neither_called_nor_said_to_be_checked() {
+    let engine = engine(json!({"kind": "gitea", "url": server(|_| 500), "token": "hunter2-hunter2"}));
+    engine.identify("it".into()).await.unwrap();
+    assert_eq!(class(&engine, request(true)).await, Ok(()));
+    let steps = engine.check_connection("it".into(), CheckOptions::default()).await.unwrap();
+    assert_eq!(Vec::from_iter(steps.iter().map(|step| step.result)), [skein_model::connection::CheckResult::Skipped]);
+}

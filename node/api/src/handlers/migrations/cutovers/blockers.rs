@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use skein_decisions::cutover::blocker::{Blocker, BlockerKind};
+use skein_decisions::cutover::groups::split_tables;
+use skein_ledger::State;
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
-use skein_node_runtime::cutover::sync_tables;
+use skein_node_runtime::cutover::{forges, sync_tables};
 use skein_protocol::api::CutoverView;
 
 /// The caller waits for the sync. A longer one goes on, and the cut-over's driver judges its result.
@@ -26,20 +28,45 @@ pub(super) async fn check_request(
             let blocker = state.migration(table.migration).and_then(|table| Blocker::of_table(state, table, None));
             table.problem = blocker.filter(|one| one.kind != BlockerKind::Doubt).map(|one| one.problem);
         }
+        if skips {
+            skip_blocked(state, preview);
+        }
     });
-    if skips && preview.tables.iter().any(|table| table.problem.is_none()) {
-        preview.skipped.extend(preview.tables.extract_if(.., |table| table.problem.is_some()));
-    }
     preview.tables.iter().find_map(|table| table.problem.clone()).map_or_else(|| Ok(ids(preview)), Err)
 }
 
-/// Syncs the tables of a cut-over whose writers are said to be stopped. Other confirmations only say that writers were started.
+/// Leaves out the tables that have a problem, and those that share a job with them, unless no table would be left.
+pub(super) fn skip_blocked(state: &State, preview: &mut CutoverView) {
+    let free = preview.tables.iter().filter(|table| table.problem.is_none());
+    let mut split = split_tables(state, &preview.policy, &Vec::from_iter(free.map(|table| table.migration)));
+    for table in &mut preview.tables {
+        if let Some(problem) = split.remove(&table.migration) {
+            table.problem = Some(problem.of(&table.dataset));
+        }
+    }
+    if preview.tables.iter().any(|table| table.problem.is_none()) {
+        preview.skipped.extend(preview.tables.extract_if(.., |table| table.problem.is_some()));
+    }
+}
+
+/// Syncs the tables of a cut-over whose writers are said to be stopped. It also asks the forges. Other confirmations need no check.
 pub(super) async fn check_confirmation(core: &Core, cutover: &Cutover) -> Result<(), Problem> {
     if cutover.step != CutoverStep::Stop {
         return Ok(());
     }
     sync_tables(core, &cutover.tables, SYNC_LIMIT).await?;
-    let blocker = core.ledger.read(|state| Blocker::of_cutover(state, cutover));
+    check_blocker(core, cutover)?;
+    if let Err(unsettled) = forges::settle(core, cutover).await {
+        let next = "remove the cause, and confirm again; or let the writers go on with the old tables";
+        return Err(Problem::new(Code::WrongPhase, unsettled.problem.what, unsettled.problem.why, next));
+    }
+    // The slot may have ended while the forges were asked.
+    check_blocker(core, cutover)
+}
+
+fn check_blocker(core: &Core, cutover: &Cutover) -> Result<(), Problem> {
+    let now = core.now();
+    let blocker = core.ledger.read(|state| Blocker::of_cutover(state, cutover, now));
     // The confirmation has judged the code already, together with its own commits and `ignoreWriters`.
     let Some(blocker) = blocker.filter(|blocker| blocker.kind != BlockerKind::UnmovedCode) else { return Ok(()) };
     let next = format!("let the writers go on with the old tables; {}", blocker.problem.next);

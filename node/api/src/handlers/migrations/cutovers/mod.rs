@@ -1,6 +1,7 @@
 //! Cut-overs: request one, see them, decide on one.
 
 mod blockers;
+pub(crate) mod scheduled;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,6 +9,7 @@ use axum::Json;
 use axum::extract::Path;
 use futures::stream::{self, StreamExt};
 use skein_decisions::cutover::blocker::{Blocker, BlockerKind, difference_of};
+use skein_decisions::cutover::groups::split_group;
 use skein_ledger::access::Permission;
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_ledger::{Entry, Migration, State as LedgerState};
@@ -20,7 +22,7 @@ use skein_node_runtime::cutover::readiness::{self, Freshness, ServiceFacts};
 use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::published::Published;
 use skein_policy::{Policy, ReadinessKey};
-use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
+use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView, SlotView};
 use skein_protocol::consumers::CodeGate;
 use skein_protocol::next_step;
 use skein_protocol::readiness::{ReadinessTable, commit_obstacle, rename_obstacle, source_obstacle};
@@ -31,7 +33,7 @@ use crate::error::JsonResult;
 use crate::request::deciders::check_decision;
 use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::visible_policy;
-use blockers::{check_confirmation, check_request};
+use blockers::{check_confirmation, check_request, skip_blocked};
 use skein_node_runtime::core::recording;
 
 pub(crate) async fn create(
@@ -54,7 +56,8 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
     let mut code = core.ledger.read(|state| CodeGate::of(state, &preview.policy, &migrations, &asked.commits));
     code.unmoved_writers.append(&mut preview.unmoved_writers);
     let of_code = if asked.dry_run { code.obstacle(asked.ignore_writers) } else { code.refusal(asked.ignore_writers) };
-    let mut problem = preview.tables.iter().find_map(|table| table.problem.clone()).or(of_code);
+    let split = core.ledger.read(|state| split_group(state, &preview.policy, &migrations));
+    let mut problem = preview.tables.iter().find_map(|table| table.problem.clone()).or(split).or(of_code);
     let mut reason = code.noted(&given);
     preview.unmoved_writers = code.unmoved_writers;
     preview.scans = code.scans;
@@ -114,6 +117,7 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
         let settings = CutoverSettings::of(&rules, policy.spec.approval);
         let cutover = Cutover::new(0, record.policy.name.clone(), migrations.clone(), settings, &caller.name);
         let mut preview = CutoverView::of(state, &cutover, 0);
+        preview.slot = SlotView::of(state, &cutover, core.now());
         for table in &mut preview.tables {
             table.problem = state.migration(table.migration).and_then(|migration| obstacle(state, migration, asked));
         }
@@ -138,8 +142,8 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
             refused.or(ready.obstacle(table.migration, asked.ignore_writers)).map(|problem| problem.of(&table.dataset));
         table.problem = unmet.or(unswappable.remove(&table.migration));
     }
-    if asked.skip_blocked && preview.tables.iter().any(|table| table.problem.is_none()) {
-        (preview.tables, preview.skipped) = preview.tables.into_iter().partition(|table| table.problem.is_none());
+    if asked.skip_blocked {
+        core.ledger.read(|state| skip_blocked(state, &mut preview));
     }
     if !preview.skipped.is_empty() {
         let remaining: BTreeSet<MigrationId> = preview.tables.iter().map(|table| table.migration).collect();
@@ -348,10 +352,16 @@ pub async fn decide(
     if asked.decision == CutoverDecision::Confirm {
         check_confirmation(&api.core, &cutover).await?;
     }
+    let mut commits = BTreeMap::new();
+    if asked.decision == CutoverDecision::Approve {
+        let open = api.core.ledger.read(|state| state.reviewed_commits(&cutover.policy));
+        commits.extend(open.into_iter().map(|(repository, pull)| (repository, pull.commit)));
+        commits.retain(|_, commit| asked.commits.confirmed.contains(commit));
+    }
     let migrations = cutover.tables;
     recording::record(
         &api.core,
-        Entry::CutoverDecided { number, migrations, decision: asked.decision, reason },
+        Entry::CutoverDecided { number, migrations, decision: asked.decision, reason, commits },
         &caller.name,
     )
     .await?;

@@ -153,6 +153,13 @@ impl PlanDiff {
         Self { lines }
     }
 
+    /// Whether this diff [of a plan](Self::of) has a mask, a filter or a rule against duplicates, which also change the tables
+    /// that jobs compute from its table.
+    #[must_use]
+    pub fn affects_downstream(&self) -> bool {
+        self.lines.iter().any(|line| line.kind == DiffKind::Mask || rules::is_of_rule(line))
+    }
+
     /// How a plan differs from an earlier one, including the source partitions that have changed.
     #[must_use]
     pub fn since(difference: &PlanDifference) -> Self {

@@ -105,6 +105,10 @@ fn of_rule(rule: &Rule) -> DiffLine {
     DiffLine::new(DiffSign::Removed, DiffKind::Rows, "", text)
 }
 
+pub(super) fn is_of_rule(line: &DiffLine) -> bool {
+    line.kind == DiffKind::Rows && line.sign == DiffSign::Removed && line.name.is_empty()
+}
+
 fn order(terms: &[OrderBy]) -> String {
     let term = |term: &OrderBy| {
         let direction = if term.descending { "desc" } else { "asc" };

@@ -1,6 +1,6 @@
 //! A policy's changes for the code that uses its tables, taken from the plans. Types and SQL are Spark's.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -44,6 +44,9 @@ pub struct Mapping {
     /// The sources that are cut over, or whose writers are stopped for a cut-over. Edits for them can be merged.
     #[serde(default)]
     pub mergeable: BTreeSet<TableName>,
+    /// People's answers as lines of `.skein-engines`, for every repository that the fleet follows, by its remote's host and path.
+    #[serde(default)]
+    pub answers: BTreeMap<String, Vec<String>>,
 }
 
 /// One table before and after.

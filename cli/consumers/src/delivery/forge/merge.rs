@@ -1,0 +1,132 @@
+//! Tells whether a pull request can be merged, and merges it.
+
+use std::time::Duration;
+
+use anyhow::{Result, bail};
+use serde_json::Value;
+use skein_decisions::consumers::{ForgeFailure, PullStatus};
+use skein_ledger::consumers::PullState;
+use skein_model::connection::ForgeKind;
+
+use super::http::encoded;
+use super::obstacles::{self, GiteaAnswers, MergeRequest, Obstacle};
+use super::pulls::Pull;
+use super::{Forge, Repository};
+
+/// Reading a pull request makes the forge test its merge in the background. These are the pauses before it is read again.
+const POLL_MILLIS: [u64; 5] = [250, 750, 2_000, 4_000, 8_000];
+
+impl Forge {
+    /// Reads whatever decides about the merge of an open pull request.
+    fn judge(&self, repository: &Repository, pull: &Pull, found: &Value) -> Result<MergeRequest> {
+        let api = self.api(repository);
+        let url = self.pull_url(repository, pull.number);
+        let base = encoded(&pull.base);
+        let settings = self.get(&api)?;
+        let reviews = || self.list(&format!("{url}/reviews"), "");
+        Ok(match self.kind {
+            ForgeKind::GitHub => {
+                let rules = self.get_if_offered(&format!("{api}/rules/branches/{base}?per_page=100"))?;
+                obstacles::github(found, &settings, &rules, &reviews()?)
+            }
+            ForgeKind::GitLab => {
+                obstacles::gitlab(found, &settings, &self.get_if_offered(&format!("{url}/reviewers?per_page=100"))?)
+            }
+            ForgeKind::Gitea => {
+                let branch = self.get(&format!("{api}/branches/{base}"))?;
+                let protection = match branch["effective_branch_protection_name"].as_str() {
+                    None | Some("") => Value::Null,
+                    Some(name) => {
+                        let name = encoded(name).replace('/', "%2F");
+                        self.get_if_offered(&format!("{api}/branch_protections/{name}"))?
+                    }
+                };
+                let checks = self.list(&format!("{api}/commits/{}/status", pull.head), "/statuses")?;
+                let answers = GiteaAnswers { repository: settings, branch, protection, checks, reviews: reviews()? };
+                obstacles::gitea(found, &answers)
+            }
+        })
+    }
+
+    /// Reads a pull request, and waits briefly while the forge tests its merge.
+    fn inspect(&self, repository: &Repository, number: u64) -> Result<(Pull, MergeRequest)> {
+        let mut pauses = POLL_MILLIS.into_iter();
+        loop {
+            let found = self.get(&self.pull_url(repository, number))?;
+            let pull = self.pull(&found)?;
+            let request = match pull.request.state {
+                PullState::Open if pull.is_draft => Err(Obstacle::Forbidden("it is a draft".to_owned())),
+                PullState::Open if pull.head.is_empty() => Err(Obstacle::Computing),
+                PullState::Open => self.judge(repository, &pull, &found)?,
+                state => Err(Obstacle::Forbidden(format!("it is {state}"))),
+            };
+            match (&request, pauses.next()) {
+                (Err(Obstacle::Computing), Some(millis)) => std::thread::sleep(Duration::from_millis(millis)),
+                _ => return Ok((pull, request)),
+            }
+        }
+    }
+
+    /// An obstacle in words. A test that takes long is an outage, because it ends by itself.
+    fn explain(&self, pull: &Pull, obstacle: Obstacle) -> Result<String> {
+        match obstacle {
+            Obstacle::Forbidden(why) => Ok(self.quote(&why)),
+            Obstacle::Computing if self.kind == ForgeKind::Gitea => {
+                Ok("it conflicts with its base branch, or Gitea is still testing the merge".to_owned())
+            }
+            Obstacle::Computing => {
+                let why = format!("the forge is still testing whether {} can be merged", pull.request.url);
+                bail!(ForgeFailure::Outage { why, retry_after_millis: None })
+            }
+        }
+    }
+
+    /// The newest pull request of a branch. If it is open, it first gets the state `draft`. Only an open one has an obstacle.
+    ///
+    /// # Errors
+    /// When the forge refuses or does not answer.
+    pub fn status(&self, repository: &Repository, branch: &str, draft: Option<bool>) -> Result<Option<PullStatus>> {
+        let Some(mut pull) = self.find(repository, branch)? else { return Ok(None) };
+        let mut obstacle = None;
+        if pull.request.state == PullState::Open {
+            if let Some(is_draft) = draft {
+                self.set_draft(repository, &pull, is_draft)?;
+            }
+            let request;
+            (pull, request) = self.inspect(repository, pull.number)?;
+            if pull.request.state == PullState::Open {
+                obstacle = request.err().map(|obstacle| self.explain(&pull, obstacle)).transpose()?;
+            }
+        }
+        Ok(Some(PullStatus { pull: pull.request, number: pull.number, head: pull.head, obstacle }))
+    }
+
+    /// Merges a pull request if its head is `commit` and nothing is in the way. The forge compares the head again as it merges.
+    /// Repeating a successful call changes nothing.
+    ///
+    /// # Errors
+    /// When it has another head or an obstacle, or the forge refuses or does not answer.
+    pub fn merge(&self, repository: &Repository, number: u64, commit: &str) -> Result<()> {
+        let (pull, request) = self.inspect(repository, number)?;
+        let url = &pull.request.url;
+        if pull.head != commit {
+            bail!("{url} is at the commit {}, and {commit} was approved", pull.head);
+        }
+        if pull.request.state == PullState::Merged {
+            return Ok(());
+        }
+        let body = match request {
+            Ok(body) => body,
+            Err(obstacle) => bail!("{url} cannot be merged: {}", self.explain(&pull, obstacle)?),
+        };
+        let method = if self.kind == ForgeKind::Gitea { "POST" } else { "PUT" };
+        let api = self.pull_url(repository, number);
+        self.call(method, &format!("{api}/merge"), &body)?;
+        // A forge can accept the request and merge later.
+        if self.pull(&self.get(&api)?)?.request.state != PullState::Merged {
+            let why = format!("the forge has accepted the merge of {url}, and does not show it yet");
+            bail!(ForgeFailure::Outage { why, retry_after_millis: None });
+        }
+        Ok(())
+    }
+}

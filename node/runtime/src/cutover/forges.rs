@@ -1,0 +1,205 @@
+//! Asks the forges about a cut-over's pull requests, merges them, and opens the opposite ones after a revert.
+//!
+//! Every pass begins by reading the pull request, so a lost answer or a new leader repeats no effect.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::stream::{self, StreamExt};
+use skein_decisions::consumers::{ForgeFailure, RepositoryRef};
+use skein_decisions::cutover::pulls::{self, PullAction, PullFinding};
+use skein_ledger::consumers::PullState;
+use skein_ledger::cutover::{Cutover, CutoverStep};
+use skein_ledger::repositories::ReviewedCommit;
+use skein_ledger::{Entry, Migration, State};
+use skein_model::ids::ConnectionName;
+use skein_model::problem::{Code, Problem};
+use skein_node_cluster::host::Forges;
+use tokio::time::timeout;
+
+use crate::core::Core;
+
+const REPOSITORIES_AT_ONCE: usize = 8;
+/// An opposite commit needs a clone.
+const REPOSITORY_LIMIT: Duration = Duration::from_secs(10 * 60);
+/// The least pause between two passes.
+pub(super) const PAUSE: Duration = Duration::from_secs(5);
+/// A pass costs two requests for each repository. This keeps the passes below GitHub's 5,000 requests an hour.
+const PAUSE_PER_REPOSITORY: Duration = Duration::from_secs(2);
+
+/// A pass after which the cut-over cannot go on.
+#[derive(Debug)]
+pub struct Unsettled {
+    /// The causes, and what to do.
+    pub problem: Problem,
+    /// The time until the forges may be asked again.
+    pub pause: Duration,
+}
+
+/// The reason why one repository is not settled.
+#[derive(derive_more::From)]
+enum Hindrance {
+    Pull(PullFinding),
+    Forge(ForgeFailure),
+}
+
+fn obstacle(why: impl Into<String>) -> Hindrance {
+    PullFinding::Obstacle(why.into()).into()
+}
+
+/// Makes one pass over the repositories for the cut-over's step: a check before the hand-over, and else the merges or their
+/// opposites.
+///
+/// # Errors
+/// When a repository keeps the step from ending. That is also recorded as the cut-over's problem.
+pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
+    let section = core.ledger.read(|state| state.policies().get(&cutover.policy)?.repositories().cloned());
+    let mut bases: BTreeMap<String, Option<String>> = cutover.commits.keys().map(|name| (name.clone(), None)).collect();
+    if cutover.step < CutoverStep::HandOver {
+        bases.extend(section.iter().flat_map(|all| &all.include).map(|one| (one.name.clone(), one.branch.clone())));
+    }
+    let mut pause = PAUSE + PAUSE_PER_REPOSITORY * u32::try_from(bases.len()).unwrap_or(u32::MAX);
+    let access = forge_access(core, cutover);
+    let ask = |(name, base): (String, Option<String>)| {
+        let access = access.clone();
+        async move {
+            let (forges, connection) = match access {
+                Ok(access) => access,
+                Err(problem) => return (name, Err(obstacle(problem.why))),
+            };
+            let visit = Visit { core, cutover, forges, repository: RepositoryRef { connection, name: name.clone() } };
+            let outcome = timeout(REPOSITORY_LIMIT, visit.settle(base.as_deref())).await;
+            (name, outcome.unwrap_or_else(|_| Err(obstacle("its forge did not answer within ten minutes"))))
+        }
+    };
+    let mut outcomes = stream::iter(bases).map(ask).buffered(REPOSITORIES_AT_ONCE);
+    let mut findings = Vec::new();
+    while let Some((name, outcome)) = outcomes.next().await {
+        match outcome {
+            Ok(()) => {}
+            Err(Hindrance::Pull(finding)) => findings.push((name, finding)),
+            Err(Hindrance::Forge(ForgeFailure::Refused { why })) => findings.push((name, PullFinding::Obstacle(why))),
+            Err(Hindrance::Forge(ForgeFailure::Outage { why, retry_after_millis })) => {
+                findings.push((name, PullFinding::Obstacle(why)));
+                // All repositories are on one forge. A limit on its requests holds for the others too.
+                if let Some(millis) = retry_after_millis {
+                    pause = pause.max(Duration::from_millis(millis));
+                    break;
+                }
+            }
+        }
+    }
+    drop(outcomes);
+    let Some((to, mut problem)) = pulls::setback(cutover, &findings, core.now()) else { return Ok(()) };
+    problem.shorten();
+    if to != cutover.step || cutover.problem.as_ref() != Some(&problem) {
+        let (number, migrations) = (cutover.number, cutover.tables.clone());
+        let entry =
+            Entry::CutoverAdvanced { number, migrations, turn: cutover.turn, to, problem: Some(problem.clone()) };
+        if let Err(error) = core.record(entry).await {
+            tracing::warn!(cutover = number, %error, "the problem of a cut-over was not recorded; it is found again");
+        }
+    }
+    Err(Unsettled { problem, pause })
+}
+
+/// The policy's forge, if this node has its connection and that still lets the team name these repositories.
+fn forge_access<'a>(core: &'a Core, cutover: &Cutover) -> Result<(&'a dyn Forges, ConnectionName), Problem> {
+    let missing = |why| Problem::new(Code::CutoverFailed, "the forge", why, "restore the connection");
+    let policy = core.ledger.read(|state| core.parsed_policy(state.policies().get(&cutover.policy)?));
+    let policy = policy.ok_or_else(|| missing("the policy cannot be read"))?;
+    let section =
+        policy.spec.repositories.as_ref().ok_or_else(|| missing("the policy no longer names repositories"))?;
+    core.config.check_repositories(&policy)?;
+    let forges = core.env.forges.as_deref().ok_or_else(|| missing("this node cannot reach a forge"))?;
+    Ok((forges, section.connection.clone()))
+}
+
+/// The part of a pass that concerns one repository.
+struct Visit<'a> {
+    core: &'a Core,
+    cutover: &'a Cutover,
+    forges: &'a dyn Forges,
+    repository: RepositoryRef,
+}
+
+impl Visit<'_> {
+    async fn settle(&self, base: Option<&str>) -> Result<(), Hindrance> {
+        match (self.cutover.step, self.cutover.commits.get(&self.repository.name)) {
+            (CutoverStep::Merge, Some(approved)) => self.merge(approved).await,
+            (CutoverStep::MergeBack, Some(approved)) => self.merge_back(approved).await,
+            (_, approved) => self.check(base, approved).await,
+        }
+    }
+
+    async fn check(&self, base: Option<&str>, approved: Option<&ReviewedCommit>) -> Result<(), Hindrance> {
+        let read = |state: &State| {
+            let reading = state.followed(&self.cutover.policy, &self.repository.name)?.reading.as_ref()?;
+            Some((reading.branch.clone(), reading.heads.clone()))
+        };
+        let (branch, scanned) = self.core.ledger.read(read).ok_or_else(|| obstacle("it is not scanned yet"))?;
+        if self.forges.heads(&self.repository, base, &branch).await? != scanned {
+            return Err(obstacle("it has a commit that is not scanned yet"));
+        }
+        if let Some(approved) = approved {
+            self.judge(approved).await?;
+        }
+        Ok(())
+    }
+
+    /// Marks the pull request as ready first, because a forge merges no draft.
+    async fn judge(&self, approved: &ReviewedCommit) -> Result<PullAction, Hindrance> {
+        let found = self.forges.pull(&self.repository, &approved.branch, Some(false)).await?;
+        Ok(pulls::judge(self.cutover, approved, found.as_ref())?)
+    }
+
+    async fn merge(&self, approved: &ReviewedCommit) -> Result<(), Hindrance> {
+        let PullAction::Merge(number) = self.judge(approved).await? else { return Ok(()) };
+        // A table that was taken out of a failing hand-over has edits in these pull requests too.
+        let is_whole = self.core.ledger.read(|state| self.cutover.migrations(state).all(Migration::is_handed_over));
+        if !self.cutover.settings.merges || !is_whole {
+            return Err(obstacle(format!("{} waits for a person to merge it", approved.url)));
+        }
+        self.require_same_turn()?;
+        let answer = self.forges.merge(&self.repository, number, &approved.commit).await;
+        // The answer can be lost, and a forge can accept a merge that it only queues.
+        if self.judge(approved).await? == PullAction::Nothing {
+            return Ok(());
+        }
+        answer?;
+        Err(obstacle(format!("{} is not merged yet", approved.url)))
+    }
+
+    async fn merge_back(&self, approved: &ReviewedCommit) -> Result<(), Hindrance> {
+        // One that was never merged stays open, as a draft.
+        let original = self.forges.pull(&self.repository, &approved.branch, Some(true)).await?;
+        let original = original.ok_or_else(|| obstacle(format!("{} was not found", approved.url)))?;
+        if original.pull.state != PullState::Merged {
+            return Ok(());
+        }
+        let branch = pulls::opposite_branch(approved);
+        let opposite = match self.forges.pull(&self.repository, &branch, None).await? {
+            Some(found) => found.pull,
+            None => {
+                let new = self.forges.prepare_revert(&self.repository, &approved.branch, &branch).await?;
+                self.require_same_turn()?;
+                self.forges.open(&self.repository, &new).await?
+            }
+        };
+        match opposite.state {
+            PullState::Merged => Ok(()),
+            PullState::Open => Err(obstacle(format!("{} waits for a person to merge it", opposite.url))),
+            PullState::Closed => Err(obstacle(format!("{} is closed", opposite.url))),
+        }
+    }
+
+    /// A person may have confirmed or reverted the cut-over while the forge was read.
+    fn require_same_turn(&self) -> Result<(), Hindrance> {
+        let turn = self.core.ledger.read(|state| Some(state.cutovers().get(&self.cutover.number)?.turn));
+        if self.core.may_act() && turn == Some(self.cutover.turn) {
+            Ok(())
+        } else {
+            Err(obstacle("this node no longer drives the step"))
+        }
+    }
+}

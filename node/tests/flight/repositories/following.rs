@@ -1,0 +1,120 @@
+//! Following repositories, before any cut-over.
+
+use axum::http::{Method, StatusCode};
+use serde_json::json;
+use skein_ledger::consumers::PullState;
+use skein_testing::forge::{Event, ForgeCall, ForgeFault, Job, RETRY_AFTER};
+use tokio::time::sleep;
+
+use super::{A_WHILE, assert_names};
+use crate::support::forge::{ETL, POLL, REPORTS, Shop, policy_with};
+use crate::support::site::{simulate, table};
+
+/// The number of entries about a repository.
+fn turn(shop: &Shop, repository: &str) -> u64 {
+    shop.site.node.read(|state| state.followed(&"p".into(), repository).unwrap().turn)
+}
+
+#[test]
+fn a_poll_without_a_change_is_one_request_and_no_entry() {
+    simulate(async {
+        let shop = Shop::start("").await;
+        sleep(A_WHILE).await;
+        let earlier_calls = shop.forge.calls().len();
+        let earlier_turn = turn(&shop, ETL);
+        shop.site.world.grow(&table("a"), &[3]);
+        shop.site.post("/v1/sync", json!({ "migrations": shop.all_tables() }).to_string()).await;
+        sleep(30 * POLL).await;
+
+        shop.site.assert_whole("a");
+        let calls = shop.forge.calls().split_off(earlier_calls);
+        let count = |kind| calls.iter().filter(|(call, repository)| *call == kind && repository == ETL).count();
+        assert!((29..=30).contains(&count(ForgeCall::Heads)), "{calls:?}");
+        // Closing a pull request moves no head, so every tenth poll reads that too.
+        assert!(count(ForgeCall::Pull) <= 3, "{calls:?}");
+        assert!(calls.iter().all(|(call, _)| matches!(call, ForgeCall::Heads | ForgeCall::Pull)), "{calls:?}");
+        assert_eq!(turn(&shop, ETL), earlier_turn);
+    });
+}
+
+#[test]
+fn an_outage_is_recorded_once_and_ends_by_itself() {
+    simulate(async {
+        let shop = Shop::start("").await;
+        sleep(A_WHILE).await;
+        let earlier_turn = turn(&shop, ETL);
+        let earlier_head = shop.forge.pulls(ETL)[0].head.clone();
+        shop.forge.set_down(true);
+        shop.forge.commit(ETL, &[Job::writing("new.sql", &[table("a")])]);
+        sleep(4 * A_WHILE).await;
+        assert_eq!(turn(&shop, ETL), earlier_turn + 1);
+        assert_names(&shop.inbox().await, &["CONNECTION_RESTING"]);
+
+        shop.forge.set_down(false);
+        shop.until("the new job is edited", async || shop.forge.pulls(ETL)[0].head != earlier_head).await;
+        shop.until_read().await;
+        assert!(shop.repositories().await.iter().all(|view| view["problem"].is_null()));
+        assert_eq!(shop.pull_states(ETL), [PullState::Open]);
+    });
+}
+
+#[test]
+fn a_rate_limit_is_honoured() {
+    simulate(async {
+        let shop = Shop::new().await;
+        shop.site.apply(&policy_with(&[ETL], "")).await;
+        sleep(A_WHILE).await;
+        let earlier = shop.forge.events().len();
+        shop.forge.fail_next(ForgeCall::Heads, ForgeFault::RateLimit);
+        shop.until("two more calls", async || shop.forge.events().len() >= earlier + 2).await;
+        let events = shop.forge.events().split_off(earlier);
+        assert!(matches!(events[1].1, Event::Called { .. }));
+        assert!(events[1].0 - events[0].0 >= RETRY_AFTER, "{events:?}");
+    });
+}
+
+#[test]
+fn no_lost_or_late_answer_opens_a_second_pull_request() {
+    for call in [ForgeCall::Prepare, ForgeCall::Open] {
+        for fault in [ForgeFault::Outage, ForgeFault::AnswerLost, ForgeFault::AppliedLate] {
+            simulate(async {
+                let shop = Shop::new().await;
+                (0..4).for_each(|_| shop.forge.fail_next(call, fault));
+                shop.apply("").await;
+                sleep(A_WHILE).await;
+                for repository in [ETL, REPORTS] {
+                    assert_eq!(shop.pull_states(repository), [PullState::Open], "{call:?} {fault:?}");
+                }
+                assert!(shop.repositories().await.iter().all(|view| view["problem"].is_null()));
+            });
+        }
+    }
+}
+
+#[test]
+fn a_cutover_that_would_split_the_tables_of_a_job_is_refused() {
+    simulate(async {
+        let shop = Shop::start("").await;
+        let request = json!({ "migrations": [shop.site.id("a")] });
+        let (status, text) = shop.site.call(Method::POST, "/v1/cutovers", request.to_string()).await;
+        assert_eq!(status, StatusCode::CONFLICT, "{text}");
+        assert_names(&text, &["db.b", "load.sql"]);
+        assert_eq!(shop.step(1), None);
+    });
+}
+
+#[test]
+fn a_repository_that_the_policy_drops_is_forgotten_and_left_alone() {
+    simulate(async {
+        let shop = Shop::start("").await;
+        shop.site.apply(&policy_with(&[ETL], "")).await;
+        sleep(POLL).await;
+        let earlier = shop.forge.calls().len();
+        sleep(A_WHILE).await;
+        assert!(shop.forge.calls()[earlier..].iter().all(|(_, repository)| repository == ETL));
+        shop.site.node.read(|state| {
+            assert!(state.followed(&"p".into(), REPORTS).is_none());
+            assert_eq!(Vec::from_iter(state.repositories(&"p".into()).map(|one| one.repository.as_str())), [ETL]);
+        });
+    });
+}

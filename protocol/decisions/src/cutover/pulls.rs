@@ -1,0 +1,118 @@
+//! Judges a forge's answers about the pull requests of a cut-over.
+
+use skein_ledger::consumers::{MAX_TEXT_CHARS, NAMED_PLACES, PullState};
+use skein_ledger::cutover::{Cutover, CutoverStep};
+use skein_ledger::repositories::ReviewedCommit;
+use skein_model::note::NameList;
+use skein_model::problem::{Code, Problem};
+use skein_model::shown;
+
+use crate::consumers::PullStatus;
+
+/// A final proof that has waited this long for the repositories is made again, because a source may have been written since.
+const PROOF_KEPT_MILLIS: u64 = 10 * 60 * 1_000;
+
+/// The reason why one repository keeps a step from ending.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PullFinding {
+    /// It may pass, so the forge is asked again.
+    Obstacle(String),
+    /// The approved commit can no longer be merged.
+    Unapproved(String),
+}
+
+impl PullFinding {
+    fn why(&self) -> &str {
+        let (Self::Obstacle(why) | Self::Unapproved(why)) = self;
+        why
+    }
+}
+
+/// The next action on an approved pull request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PullAction {
+    /// It is merged at the approved commit.
+    Nothing,
+    /// The pull request with this number may be merged at the approved commit.
+    Merge(u64),
+}
+
+/// Compares a pull request with its approval. The checks before the hand-over and the merge after it all ask here.
+///
+/// # Errors
+/// When it is not merged at the approved commit, and cannot be now.
+pub fn judge(
+    cutover: &Cutover,
+    approved: &ReviewedCommit,
+    found: Option<&PullStatus>,
+) -> Result<PullAction, PullFinding> {
+    let url = &approved.url;
+    let Some(found) = found else { return Err(PullFinding::Obstacle(format!("{url} was not found"))) };
+    let is_approved = found.head == approved.commit;
+    match (found.pull.state, &found.obstacle) {
+        (PullState::Merged, _) if is_approved => Ok(PullAction::Nothing),
+        (PullState::Merged, _) => {
+            Err(PullFinding::Unapproved(format!("{url} was merged with a commit that is not approved")))
+        }
+        // Stopped writers do not wait for a person to reopen it.
+        (PullState::Closed, _) if cutover.stopped_at.is_some() => {
+            Err(PullFinding::Unapproved(format!("{url} is closed")))
+        }
+        (PullState::Closed, _) => Err(PullFinding::Obstacle(format!("{url} is closed"))),
+        (PullState::Open, _) if !is_approved => {
+            Err(PullFinding::Obstacle(format!("{url} has a commit that is not approved")))
+        }
+        (PullState::Open, Some(why)) => Err(PullFinding::Obstacle(format!("{url} cannot be merged: {why}"))),
+        (PullState::Open, None) => Ok(PullAction::Merge(found.number)),
+    }
+}
+
+/// The branch of the opposite pull request.
+#[must_use]
+pub fn opposite_branch(merged: &ReviewedCommit) -> String {
+    format!("{}_revert", merged.branch)
+}
+
+/// The step and the problem to record when repositories keep a step from ending. `None` if there are no `findings`.
+#[must_use]
+pub fn setback(cutover: &Cutover, findings: &[(String, PullFinding)], now: u64) -> Option<(CutoverStep, Problem)> {
+    if findings.is_empty() {
+        return None;
+    }
+    let in_words = |(repository, finding): &(String, PullFinding)| {
+        format!("{repository}: {}", shown::shortened(finding.why(), MAX_TEXT_CHARS))
+    };
+    let unapproved = findings.iter().find(|(_, finding)| matches!(finding, PullFinding::Unapproved(_)));
+    if let Some(finding) = unapproved.filter(|_| cutover.step < CutoverStep::HandOver) {
+        return Some(after_unapproved_change(cutover, in_words(finding)));
+    }
+    let next = match cutover.step {
+        CutoverStep::Merge => {
+            "keep the writers stopped. The cut-over goes on once these pull requests are merged at their approved commits. If you \
+             put the code in place in another way, run `skein cutover --confirm`. To go back, run `skein cutover --revert`"
+        }
+        CutoverStep::MergeBack => {
+            "keep the writers stopped, and merge the opposite pull requests. If you restore the old code in another way, run \
+             `skein cutover --confirm`"
+        }
+        _ => "remove the cause, and Skein checks again by itself",
+    };
+    let why = NameList::first(NAMED_PLACES, &Vec::from_iter(findings.iter().map(in_words))).to_string();
+    let step = if has_old_proof(cutover, now) { CutoverStep::LastRound } else { cutover.step };
+    Some((step, Problem::new(Code::CutoverFailed, format!("cut-over {}", cutover.number), why, next)))
+}
+
+pub(super) fn has_old_proof(cutover: &Cutover, now: u64) -> bool {
+    cutover.step == CutoverStep::Proof && now > cutover.since() + PROOF_KEPT_MILLIS
+}
+
+/// A cut-over whose code has changed needs a new approval, and stopped writers do not wait for one.
+pub(super) fn after_unapproved_change(cutover: &Cutover, why: String) -> (CutoverStep, Problem) {
+    let what = format!("cut-over {}", cutover.number);
+    if cutover.stopped_at.is_some() {
+        let next = "let the writers go on with the old tables; the next cut-over needs a new approval";
+        (cutover.way_out(), Problem::new(Code::CutoverFailed, what, why, next))
+    } else {
+        (CutoverStep::Approval, Problem::new(Code::PlanChanged, what, why, "review the change, and approve again"))
+    }
+}

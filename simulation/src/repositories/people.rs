@@ -1,0 +1,127 @@
+//! The team: it answers questions, approves, merges where Skein does not, and may revert. Each request goes to any node, and can be lost.
+
+use serde_json::{Value, json};
+use skein_ledger::consumers::PullState;
+use skein_ledger::cutover::{CutoverDecision, CutoverStep};
+use skein_protocol::api::CutoverView;
+use skein_protocol::consumers::{RepositoryView, SeenCommits};
+use skein_testing::forge::{Event, MemoryForge};
+
+use super::story::REPOSITORIES;
+use crate::client::Call;
+use crate::hosts::Course;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Progress {
+    /// The team waits, for this reason.
+    Waiting(String),
+    Finished,
+}
+
+pub(super) struct People {
+    forge: MemoryForge,
+    pub(super) lets_skein_merge: bool,
+    pub(super) reverts: bool,
+    has_approved: bool,
+}
+
+fn ask(course: &mut Course, call: Call) -> Result<Value, String> {
+    let machine = course.draw.index(course.fleet.machines.len());
+    course.ask(machine, call)
+}
+
+fn decide(course: &mut Course, cutover: &CutoverView, body: &Value) -> Result<(), String> {
+    ask(course, Call::post(format!("/v1/cutovers/{}/decision", cutover.number), body.to_string())).map(drop)
+}
+
+fn read<T: serde::de::DeserializeOwned>(course: &mut Course, path: &str) -> Result<T, String> {
+    serde_json::from_value(ask(course, Call::get(path.to_owned()))?).map_err(|error| format!("{path}: {error}"))
+}
+
+impl People {
+    pub(super) fn new(forge: MemoryForge, lets_skein_merge: bool, reverts: bool) -> Self {
+        Self { forge, lets_skein_merge, reverts, has_approved: false }
+    }
+
+    pub(super) fn act(&mut self, course: &mut Course) -> Progress {
+        self.try_to_act(course).unwrap_or_else(Progress::Waiting)
+    }
+
+    fn try_to_act(&mut self, course: &mut Course) -> Result<Progress, String> {
+        let cutovers: Vec<CutoverView> = read(course, "/v1/cutovers")?;
+        let newest = cutovers.into_iter().max_by_key(|cutover| cutover.number);
+        let Some(cutover) = newest.filter(|cutover| cutover.step != CutoverStep::Aborted) else {
+            return answer_questions(course);
+        };
+        match cutover.step {
+            CutoverStep::Approval if cutover.waits_for == Some(CutoverDecision::Approve) => {
+                self.approve(course, &cutover)?;
+            }
+            CutoverStep::Merge => self.help_to_merge(course, &cutover)?,
+            CutoverStep::MergeBack => {
+                let repository = course.draw.one_of(&REPOSITORIES);
+                // A review takes longer than a late effect. Otherwise no client could avoid a second pull request.
+                if self.forge.pulls(repository).last().is_some_and(|pull| pull.state == PullState::Open) {
+                    course.wait_between(4_000, 6_000);
+                    self.forge.merge_by_hand(repository);
+                }
+            }
+            CutoverStep::Done if self.reverts => {
+                let migrations = Vec::from_iter(cutover.tables.iter().map(|table| table.migration));
+                ask(course, Call::post("/v1/revert", json!({ "migrations": migrations }).to_string()))?;
+            }
+            CutoverStep::Done | CutoverStep::Reverted => return Ok(Progress::Finished),
+            _ => {}
+        }
+        Ok(Progress::Waiting(format!("cut-over {}: {}; {:?}", cutover.number, cutover.summary, cutover.problem)))
+    }
+
+    /// Skein neither merges nor accepts a head that is not approved, so a person does both.
+    fn help_to_merge(&self, course: &mut Course, cutover: &CutoverView) -> Result<(), String> {
+        let mut has_amended = false;
+        let mut has_open = false;
+        for approved in &cutover.pull_requests {
+            let pull =
+                self.forge.pulls(&approved.repository).pop().ok_or("the forge lacks an approved pull request")?;
+            let is_amended = pull.head != approved.commit;
+            has_amended |= is_amended;
+            has_open |= pull.state == PullState::Open;
+            if (is_amended || !self.lets_skein_merge) && course.draw.chance(30) {
+                self.forge.merge_by_hand(&approved.repository);
+            }
+        }
+        if has_amended && !has_open {
+            decide(course, cutover, &json!({ "decision": "confirm" }))?;
+        }
+        Ok(())
+    }
+
+    fn approve(&mut self, course: &mut Course, seen: &CutoverView) -> Result<(), String> {
+        // A commit can arrive between the review and the approval, and must not get that approval.
+        if course.draw.chance(20) {
+            self.forge.amend(course.draw.one_of(&REPOSITORIES));
+        }
+        course.wait_between(0, 4_000);
+        for pull in &seen.pull_requests {
+            self.forge.note(Event::Approved { commit: pull.commit.clone() });
+        }
+        let body = json!({ "decision": "approve", "commits": SeenCommits::confirming(&seen.scans) });
+        decide(course, seen, &body)?;
+        if std::mem::replace(&mut self.has_approved, true) {
+            course.tape.mark("approval of other commits");
+        }
+        Ok(())
+    }
+}
+
+fn answer_questions(course: &mut Course) -> Result<Progress, String> {
+    let repositories: Vec<RepositoryView> = read(course, "/v1/policies/db0/repositories")?;
+    for repository in &repositories {
+        for question in repository.questions.iter().filter(|question| !repository.answers.contains_key(&question.id)) {
+            let body = json!({ "repository": repository.name, "question": question.id, "choice": 0, "reason": "" });
+            ask(course, Call::post("/v1/policies/db0/answers", body.to_string()))?;
+            course.tape.mark("question answered");
+        }
+    }
+    Ok(Progress::Waiting(format!("no cut-over is open: {repositories:?}")))
+}
