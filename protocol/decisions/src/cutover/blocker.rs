@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use skein_ledger::consumers::{NAMED_PLACES, ScannedRepository, UseStanding, writers_in_words};
+use skein_ledger::consumers::{MOVE_FOLLOWED_CODE, NAMED_PLACES, ScannedRepository, UseStanding, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, Phase, State};
@@ -167,8 +167,12 @@ pub fn difference_of(state: &State, table: &Migration) -> Option<Problem> {
     if state.follows_repositories(&table.policy) {
         return Some(refusal(why, state.advice_for_writers(&table.policy)).of(&table.dataset));
     }
-    let next = "correct it, and run `skein consumers verify` and the scan again. If a rule of the policy is meant to change \
-                the result, add the review that the scan prints";
+    let next = if state.follows_repositories(&table.policy) {
+        MOVE_FOLLOWED_CODE
+    } else {
+        "correct it, and run `skein consumers verify` and the scan again. If a rule of the policy is meant to change \
+         the result, add the review that the scan prints"
+    };
     Some(refusal(why, next).of(&table.dataset))
 }
 
