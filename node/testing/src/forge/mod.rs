@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use skein_ledger::access::tables::{ConnectionRules, CutoverRights};
+use skein_ledger::consumers::PullState;
 use skein_model::connection::{Connection, ForgeConnection};
 use skein_model::secret::Secret;
 use skein_node_cluster::env::Env;
@@ -104,6 +105,14 @@ impl MemoryForge {
         let mut inner = self.inner();
         let merged = inner.repository(repository).merge_newest();
         merged.map(|pull| inner.note(Event::merged(repository, pull, Merger::Person))).is_some()
+    }
+
+    /// A person closes the open pull requests without merging them.
+    pub fn close_by_hand(&self, repository: &str) {
+        let mut inner = self.inner();
+        for pull in inner.repository(repository).pulls.iter_mut().filter(|pull| pull.state == PullState::Open) {
+            pull.state = PullState::Closed;
+        }
     }
 
     /// Lets the checks of a repository's pull requests fail or pass.

@@ -59,6 +59,42 @@ fn an_outage_is_recorded_once_and_ends_by_itself() {
 }
 
 #[test]
+fn a_pull_request_that_people_close_or_merge_is_noticed() {
+    simulate(async {
+        let shop = Shop::start("").await;
+        let reviewed = || shop.site.node.read(|state| state.reviewed_commits(&"p".into()));
+        let closed = reviewed()[ETL].clone();
+        shop.forge.close_by_hand(ETL);
+        assert!(shop.forge.merge_by_hand(REPORTS));
+        sleep(12 * POLL).await;
+        assert_ne!(reviewed().get(ETL), Some(&closed));
+        assert_eq!(reviewed().get(REPORTS), None);
+    });
+}
+
+#[test]
+fn two_hundred_repositories_get_one_pull_request_each_and_are_then_only_polled() {
+    simulate(async {
+        let shop = Shop::new().await;
+        let names: Vec<String> = (0..200).map(|number| format!("data/r{number}")).collect();
+        for name in &names {
+            shop.forge.commit(name, &[Job::writing("load.sql", &[table("a")])]);
+        }
+        shop.site.apply(&policy_with(&Vec::from_iter(names.iter().map(String::as_str)), "")).await;
+        shop.site.until_committed().await;
+        sleep(9 * POLL).await;
+        assert_eq!(shop.site.node.read(|state| state.reviewed_commits(&"p".into())).len(), names.len());
+        assert!(names.iter().all(|name| shop.pull_states(name) == [PullState::Open]));
+
+        let earlier = shop.forge.calls().len();
+        sleep(3 * POLL).await;
+        let calls = shop.forge.calls().split_off(earlier);
+        assert!(calls.iter().all(|(call, _)| matches!(call, ForgeCall::Heads | ForgeCall::Pull)), "{calls:?}");
+        assert!(calls.len() >= 2 * names.len());
+    });
+}
+
+#[test]
 fn a_rate_limit_is_honoured() {
     simulate(async {
         let shop = Shop::new().await;
