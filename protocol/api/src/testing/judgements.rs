@@ -62,7 +62,7 @@ impl JudgementCheck {
                 sequence: 1,
                 at_millis: judged.now,
                 actor: "another person".to_owned(),
-                entry: entry_of(action.verb, judged.table),
+                entry: entry_of(judged.state, action.verb, judged.table),
                 traffic: None,
             };
             let answer = judged.state.clone().apply(index + 1, &proposal);
@@ -105,7 +105,7 @@ fn goes_on_alone(state: &State, table: &Migration) -> bool {
 }
 
 /// The entry that a node records for an action.
-fn entry_of(verb: Verb, table: &Migration) -> Entry {
+fn entry_of(state: &State, verb: Verb, table: &Migration) -> Entry {
     let migrations = vec![table.id];
     let reason = "a test".to_owned();
     let items = vec![(table.id, table.plan_hash().unwrap_or_default())];
@@ -115,7 +115,12 @@ fn entry_of(verb: Verb, table: &Migration) -> Entry {
         (_, _, Some(task)) => Entry::TaskRequested { migrations, task, reason },
         (Verb::Sync, ..) => Entry::SyncRequested { migrations },
         (Verb::CutOver, ..) => Entry::CutoverRequested { migrations, settings: CutoverSettings::default(), reason },
-        (Verb::Revert, ..) => Entry::RevertRequested { migrations, given_up: BTreeMap::new(), reason },
+        (Verb::Revert, ..) => {
+            // Tables that share pull requests go back only together, and the console's button names them all.
+            let shared = state.cutover_of(table).filter(|cutover| !cutover.commits.is_empty());
+            let migrations = shared.map_or(migrations, |cutover| cutover.tables.clone());
+            Entry::RevertRequested { migrations, given_up: BTreeMap::new(), reason }
+        }
         (Verb::Reject, ..) => Entry::Rejected { items, reason, teams },
         _ => Entry::Approved { items, reason, teams },
     }
