@@ -60,8 +60,9 @@ impl People {
             CutoverStep::Merge => self.help_to_merge(course, &cutover)?,
             CutoverStep::MergeBack => {
                 let repository = course.draw.one_of(&REPOSITORIES);
-                // A review takes longer than a late effect. Otherwise no client could avoid a second pull request.
-                if self.forge.pulls(repository).last().is_some_and(|pull| pull.state == PullState::Open) {
+                // The view may be old, and a third pull request is the draft for the next cut-over.
+                if self.forge.pulls(repository).get(1).is_some_and(|pull| pull.state == PullState::Open) {
+                    // A review takes longer than a late effect. Otherwise no client could avoid a second pull request.
                     course.wait_between(4_000, 6_000);
                     self.forge.merge_by_hand(repository);
                 }
@@ -81,12 +82,12 @@ impl People {
         let mut has_amended = false;
         let mut has_open = false;
         for approved in &cutover.pull_requests {
-            let pull =
-                self.forge.pulls(&approved.repository).pop().ok_or("the forge lacks an approved pull request")?;
+            let pulls = self.forge.pulls(&approved.repository);
+            let pull = pulls.first().ok_or("the forge lacks an approved pull request")?;
             let is_amended = pull.head != approved.commit;
             has_amended |= is_amended;
             has_open |= pull.state == PullState::Open;
-            if (is_amended || !self.lets_skein_merge) && course.draw.chance(30) {
+            if pull.state == PullState::Open && (is_amended || !self.lets_skein_merge) && course.draw.chance(30) {
                 self.forge.merge_by_hand(&approved.repository);
             }
         }
