@@ -37,6 +37,7 @@ pub mod views;
 use std::collections::BTreeMap;
 
 use skein_model::connection::LegacyEngine;
+use skein_model::glob::Glob;
 use skein_protocol::consumers::Mapping;
 
 pub use aside::{AsideReason, SetAside};
@@ -55,12 +56,14 @@ pub struct Options {
     pub database: Option<String>,
     /// Values of variables. They outrank those in files.
     pub variables: BTreeMap<String, String>,
+    /// Set if the engine runs the code with a node's rights: the tables that it may read beside the mapping's.
+    pub readable: Option<Vec<Glob>>,
 }
 
 impl Options {
     /// For Spark, with nothing else known.
     #[must_use]
     pub fn new(mapping: Mapping) -> Self {
-        Self { mapping, engine: LegacyEngine::Spark, database: None, variables: BTreeMap::new() }
+        Self { mapping, engine: LegacyEngine::Spark, database: None, variables: BTreeMap::new(), readable: None }
     }
 }

@@ -6,7 +6,8 @@ use anyhow::Result;
 use itertools::Itertools;
 use serde::Serialize;
 use skein_ledger::consumers::{
-    Consumer, ConsumerState, ProofLevel, ScannedRepository, StatementResult, UseStanding, view_file,
+    Consumer, ConsumerState, ConsumersReport, ProofLevel, ScannedRepository, StatementResult, UseStanding,
+    VIEWS_REPOSITORY, view_file,
 };
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
@@ -263,6 +264,25 @@ fn with_backticks(view: &ViewMapping) -> String {
 #[must_use]
 pub fn fingerprints(mapping: &Mapping) -> BTreeMap<TableName, Hash256> {
     all_views(mapping).map(|view| (view.old.clone(), view.definition.fingerprint())).collect()
+}
+
+/// The report that replaces the `earlier` record of the source's views; none if there is neither a record nor a use.
+#[must_use]
+pub fn report(
+    options: &Options,
+    earlier: Option<&ScannedRepository>,
+    attempted: &[NewView],
+    fingerprints: BTreeMap<TableName, Hash256>,
+) -> Option<ConsumersReport> {
+    let valid = earlier.map(|earlier| still_valid(&options.mapping, earlier)).unwrap_or_default();
+    let uses = uses_to_record(options, &valid, attempted);
+    if earlier.is_none() && uses.is_empty() {
+        return None;
+    }
+    let mut views = earlier.map(|earlier| earlier.views.clone()).unwrap_or_default();
+    views.extend(fingerprints);
+    let scan = Some(crate::report::recorded(uses, 0, None));
+    Some(ConsumersReport { repository: VIEWS_REPOSITORY.to_owned(), scan, views, ..ConsumersReport::default() })
 }
 
 /// The recorded uses, without those of views that have been redefined since.

@@ -135,6 +135,9 @@ async fn serve(
     let mut terminate = signal(SignalKind::terminate()).context("signals cannot be received")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("signals cannot be received")?;
     let data = config.data_dir.clone();
+    if config.agent.coding.is_some() {
+        crate::forges::hide_from_agent()?;
+    }
     let system = SystemEnv::open(Path::new(&data))?;
     let env = Env {
         log: Arc::new(kept.hiding(config.secrets())),

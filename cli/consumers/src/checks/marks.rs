@@ -128,7 +128,7 @@ pub(crate) fn add_doubts(found: &mut Use<'_>, by_model: bool) {
     if found.reads_rows {
         found.doubts.extend(rules::missing_rows(found.table));
     }
-    if by_model && found.is_moved {
+    if by_model {
         found.doubt(DoubtKind::Model, UNVERIFIED);
     }
 }
@@ -142,15 +142,17 @@ pub(crate) fn apply(reader: Reader<'_, '_>, reading: &mut Reading<'_>) {
     }
     for unit in reading.units.iter_mut().filter(|unit| !unit.rewrite.uses.is_empty()) {
         let above = source.text[..unit.range.start].trim_end().lines().rev();
-        let by_model = above.take_while(|line| line.trim_start().starts_with("--")).any(|line| line.contains(BY_MODEL));
-        unit.by_model = by_model && unit.rewrite.uses.iter().any(|one| one.is_moved);
+        let has_comment =
+            above.take_while(|line| line.trim_start().starts_with("--")).any(|line| line.contains(BY_MODEL));
+        unit.by_model = (has_comment || source.file.by_model) && unit.rewrite.uses.iter().any(|one| one.is_moved);
         // A read that the rules edit must stay editable, or `verify` would have nothing to compare.
         let is_edited = |one: &Use<'_>| one.is_pending() && !one.changes.is_empty();
         let tables = reader.repository.tables(unit.runner());
         let is_spark_sql = unit.is_spark_sql();
         for found in &mut unit.rewrite.uses {
             if !is_edited(found) && found.accepts_mark(tables) {
-                add_doubts(found, by_model);
+                // An agent may change any statement of its file, also one whose table keeps its name and gets no mark.
+                add_doubts(found, source.file.by_model || has_comment && found.is_moved);
                 early::check(tables, is_spark_sql, found);
             } else if found.reads_rows && rules::missing_rows(found.table).is_some() {
                 found.change(rules::LACKS_ROWS);

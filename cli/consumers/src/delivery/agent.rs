@@ -11,6 +11,7 @@ use anyhow::{Context, Result};
 use itertools::Itertools;
 use serde_json::json;
 
+use super::forge::Forge;
 use crate::edit::COMMENT;
 use crate::repository::NAMES;
 use crate::{File, Files, Finding, Options};
@@ -53,6 +54,8 @@ pub(super) struct Assignment<'a> {
     /// The code with the edits so far.
     pub(super) files: &'a Files,
     pub(super) options: &'a Options,
+    /// Its token must not get into an edit.
+    pub(super) forge: &'a Forge,
     pub(super) open: Vec<&'a Finding>,
     /// Why the last try did not count.
     pub(super) failure: Option<String>,
@@ -142,7 +145,7 @@ impl AgentCommand {
             let Some(bytes) = regular_file(&copy.join(&file.name), file.bytes.len() as u64 + MAX_GROWTH_BYTES)? else {
                 return Ok(Attempt::Failed(format!("{} is gone, a link, or too large", file.name)));
             };
-            if let Some(addition) = self.forbidden_addition(file, &String::from_utf8_lossy(&bytes)) {
+            if let Some(addition) = self.forbidden_addition(assignment.forge, file, &String::from_utf8_lossy(&bytes)) {
                 return Ok(Attempt::Failed(format!("it added {addition} to {}", file.name)));
             }
             file.replace(bytes);
@@ -150,7 +153,7 @@ impl AgentCommand {
         Ok(Attempt::Edited(edited))
     }
 
-    fn forbidden_addition(&self, file: &File, new: &str) -> Option<&'static str> {
+    fn forbidden_addition(&self, forge: &Forge, file: &File, new: &str) -> Option<&'static str> {
         let old = String::from_utf8_lossy(&file.bytes);
         let is_added = |text: &str| new.contains(text) && !old.contains(text);
         let known = marks(&old).counts();
@@ -158,6 +161,8 @@ impl AgentCommand {
             Some("a comment with `skein:`")
         } else if self.environment.values().any(|value| value.len() >= MIN_SECRET_BYTES && is_added(value)) {
             Some("a value of its environment")
+        } else if forge.hide_token(new) != new && forge.hide_token(&old) == old {
+            Some("the forge's token")
         } else {
             // Later scans would skip the file as binary.
             is_added("\0").then_some("a null byte")

@@ -52,7 +52,7 @@ impl<'a> Editor<'a> {
 
     /// Identifies the settings, and the rules of the moving tables that this repository uses.
     pub(super) fn rules_digest(&self) -> String {
-        let Options { mapping, engine, database, variables } = &self.moving;
+        let Options { mapping, engine, database, variables, .. } = &self.moving;
         let used: BTreeSet<_> = self.base_scan.uses.iter().map(|one| &one.consumer.table).collect();
         let tables = mapping.tables.iter().filter(|table| used.contains(&table.old)).collect_vec();
         let rules = json!([tables, mapping.catalog, mapping.keeps_names, engine, database, variables]);
@@ -75,10 +75,10 @@ impl<'a> Editor<'a> {
         if self.workshop.model.is_none() && self.workshop.agent.is_none() {
             return Ok(files);
         }
-        let open = self.open_digest(&files);
-        if open.is_none() || open == self.tried {
-            return Ok(files);
-        }
+        let Some(open) = self.open_digest(&files).filter(|open| self.tried != Some(*open)) else { return Ok(files) };
+        // An engine that is away now must not cost the try.
+        self.verifier().as_ref().map(Verifier::open).transpose()?;
+        (self.workshop.note_try)(open)?;
         if let Some(ask) = self.workshop.model {
             let scan = Scan::with_model(start, &self.moving, ask, self.verifier().as_ref())?;
             let written = scan.uses.iter().filter(|one| one.consumer.by_model && !one.names_new_table).collect_vec();
@@ -91,7 +91,8 @@ impl<'a> Editor<'a> {
         if let Some(agent) = &self.workshop.agent {
             files = self.by_agent(agent, files, by_model, checkout)?;
         }
-        self.tried = self.open_digest(&files);
+        // Even with no use left this replaces the try, so that edits which a conflict discards are made again.
+        self.tried = Some(self.open_digest(&files).unwrap_or_default());
         Ok(files)
     }
 
@@ -117,8 +118,14 @@ impl<'a> Editor<'a> {
             if open.is_empty() {
                 break;
             }
-            let assignment =
-                Assignment { checkout, files: &files, options: &self.moving, open, failure: failure.take() };
+            let assignment = Assignment {
+                checkout,
+                files: &files,
+                options: &self.moving,
+                forge: self.workshop.forge,
+                open,
+                failure: failure.take(),
+            };
             let edited = match agent.attempt(&assignment, &self.workshop.folder.join(format!("agent-{number}")))? {
                 Attempt::Edited(edited) => edited,
                 Attempt::Failed(why) => {
@@ -128,10 +135,12 @@ impl<'a> Editor<'a> {
             };
             // Its edit may release the other statements of a job.
             let completed = self.by_rules(&edited);
-            let after = self.verified(&completed, by_model)?.new;
+            let mut with_edit = by_model.clone();
+            report::changed(&files, &edited).for_each(|(_, file)| with_edit.insert(&file.name));
+            let after = self.verified(&completed, &with_edit)?.new;
             failure = fault(&before, &after);
             if failure.is_none() {
-                report::changed(&files, &edited).for_each(|(_, file)| by_model.insert(&file.name));
+                *by_model = with_edit;
                 files = completed;
                 before = after;
             }
@@ -142,7 +151,9 @@ impl<'a> Editor<'a> {
     /// Compares new code with the base branch, for the moving tables.
     fn verified(&self, files: &Files, by_model: &ModelFiles) -> Result<Compared> {
         let mut old = self.base_scan.clone();
-        let mut new = Scan::of(files, &self.moving);
+        let mut files = files.clone();
+        files.read.iter_mut().for_each(|file| file.by_model = by_model.contains(&file.name));
+        let mut new = Scan::of(&files, &self.moving);
         if !by_model.is_empty() {
             credit(&mut old, &mut new, by_model);
         }
@@ -206,9 +217,9 @@ fn credit(old: &mut Scan, new: &mut Scan, by_model: &ModelFiles) {
     }
 }
 
-/// Why an agent's edit does not count.
+/// Why an agent's edit is discarded. An edit that only has doubts is kept, and stays open until a run or a person settles them.
 fn fault(before: &Scan, after: &Scan) -> Option<String> {
-    let open = |uses: &[&Finding]| uses.iter().filter(|one| !one.consumer.has_moved()).count();
+    let open = |uses: &[&Finding]| uses.iter().filter(|one| !one.consumer.has_moved() && one.doubts.is_empty()).count();
     let wrong =
         |uses: &[&Finding]| uses.iter().filter(|one| one.consumer.result == Some(StatementResult::Differs)).count();
     let earlier = by_access(before);

@@ -16,12 +16,12 @@ mod workshop;
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use skein_decisions::consumers::{DeliveryMode, DeliveryRequest, PreparedDelivery};
+use skein_decisions::consumers::{DeliveryRequest, PreparedDelivery};
 use skein_ledger::consumers::{ConsumerState, StatementResults, UseStanding};
 use skein_model::ids::TableName;
 
 pub use crate::model::Ask;
-use crate::{Options, Scan};
+use crate::{Options, Scan, views};
 pub use agent::AgentCommand;
 use checkout::{Machine, NODE};
 pub use commit::{Author, CommitSettings, default_message};
@@ -48,6 +48,7 @@ pub fn options(request: &DeliveryRequest) -> Options {
         engine: request.repositories.legacy_engine(),
         database: request.repository.database.clone(),
         variables: request.repository.variables.clone(),
+        readable: Some(request.readable.clone()),
     }
 }
 
@@ -57,11 +58,7 @@ pub fn options(request: &DeliveryRequest) -> Options {
 /// When git, the forge or the engine fails, or the repository is too large.
 pub fn prepare(workshop: &Workshop<'_>, request: &DeliveryRequest) -> Result<PreparedDelivery> {
     let options = options(request);
-    let nothing = BTreeSet::new();
-    let moving = match request.mode {
-        DeliveryMode::Deliver => &request.moving,
-        DeliveryMode::ScanOnly => &nothing,
-    };
+    let moving = &request.moving;
     let order = Order {
         machine: NODE,
         base: request.repository.branch.as_deref(),
@@ -76,12 +73,18 @@ pub fn prepare(workshop: &Workshop<'_>, request: &DeliveryRequest) -> Result<Pre
     let unused_answers = proposal.unused_answers.clone();
     let questions = questions::of(proposal.running(), moving);
     let delivered = proposal.publish(request.is_draft)?;
+    let mapping = &options.mapping;
+    let views = mapping
+        .other_views
+        .as_ref()
+        .and_then(|_| views::report(&options, request.views.as_ref(), &[], views::fingerprints(mapping)));
     Ok(PreparedDelivery {
         heads: delivered.heads,
         scan: delivered.recorded,
         results,
         questions,
-        agent_tried,
+        agent_tried: if delivered.refusal.is_none() { agent_tried } else { None },
+        views,
         to_open: delivered.to_open,
         refusal: delivered.refusal.or(delivered.why_left),
         unused_answers,

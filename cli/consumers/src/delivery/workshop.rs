@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use anyhow::Result;
+use skein_model::hash::Hash256;
+
 use super::agent::AgentCommand;
 use super::commit::CommitSettings;
 use super::forge::{Forge, Repository};
@@ -22,6 +25,8 @@ pub struct Workshop<'a> {
     pub model: Option<Ask<'a>>,
     /// The coding agent for the uses that the model leaves.
     pub agent: Option<AgentCommand>,
+    /// Is told the digest of the open uses before the model or the agent gets them.
+    pub note_try: &'a dyn Fn(Hash256) -> Result<()>,
     /// The engine. The text of its errors is always withheld, because it may quote values.
     pub verifier: Option<&'a Verifier<'a>>,
 }

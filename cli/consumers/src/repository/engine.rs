@@ -12,7 +12,7 @@ use super::files::Language;
 use super::runner::Runner;
 use super::settings::is_name_char;
 use super::source::Source;
-use super::stated::{ANSWER, ENGINES, Line, Stated};
+use super::stated::{ANSWER, ANSWER_SCOPE, ENGINES, Line, Stated};
 use crate::Options;
 use crate::code::range_in;
 use crate::edit::COMMENT;
@@ -77,13 +77,12 @@ pub(crate) struct Engine {
 }
 
 impl Question {
-    /// The line that gives this answer from the top of the repository. `None` if no line can express its subject.
+    /// The line that gives this answer, with the folder of its `.skein-engines`. `None` if no line can express its subject.
     pub(crate) fn answer(&self, choice: &Choice) -> Option<String> {
         let (subject, _) = self.line.rsplit_once(": ")?;
-        let is_path = self.choices == ENGINE_CHOICES && !subject.ends_with("()");
         let line = match self.file.rsplit_once('/') {
-            Some((folder, _)) if is_path => format!("{folder}/{}: {}", subject.trim_start_matches('/'), choice.value),
-            _ => format!("{subject}: {}", choice.value),
+            Some((folder, _)) => format!("{subject}: {}{ANSWER_SCOPE}{folder}/", choice.value),
+            None => format!("{subject}: {}", choice.value),
         };
         Stated::parse(&self.file, line.as_bytes()).is_ok().then_some(line)
     }

@@ -118,6 +118,8 @@ pub struct File {
     pub(crate) stated: Arc<Stated>,
     pub(crate) stated_path: String,
     pub(crate) dbt: Option<ProjectFile>,
+    /// Whether a model or a coding agent has edited it, whatever its comments say.
+    pub(crate) by_model: bool,
     /// When its content last changed; none for a file in memory that was never edited.
     pub(crate) modified: Option<SystemTime>,
 }
@@ -135,6 +137,7 @@ impl File {
             stated: Arc::new(Stated::empty(NAMES[0])),
             stated_path: name.to_owned(),
             dbt: None,
+            by_model: false,
             modified: None,
         }
     }

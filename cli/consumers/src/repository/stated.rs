@@ -24,6 +24,8 @@ pub(crate) type Version = (u32, u32);
 
 /// The number of a line that is an answer from the inbox.
 pub(crate) const ANSWER: usize = 0;
+/// Precedes the folder of the file that an answer is for, unless that is the top of the repository.
+pub(crate) const ANSWER_SCOPE: &str = " # in ";
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Stated {
@@ -100,21 +102,24 @@ impl Stated {
         Ok(stated)
     }
 
-    /// The same with answers, whose paths begin at the top of the repository. The file outranks them.
+    /// The same with the answers for its folder. The path of a mark begins at the top of the repository.
     ///
     /// An answer outlives the code that it was given for, so one that no longer fits is left out.
     pub(super) fn with_answers(&self, answers: &[String]) -> Self {
         let mut stated = self.clone();
         for answer in answers {
             let Ok(mut parsed) = Self::parse(&self.name, answer.as_bytes()) else { continue };
-            stated.airflow = stated.airflow.or(parsed.airflow);
-            stated.spark = stated.spark.or(parsed.spark);
             if let Some(mark) = parsed.marks.pop()
                 && let Some(path) = mark.path.strip_prefix(&self.folder)
             {
                 stated.marks.push(StatedMark { number: ANSWER, path: path.to_owned(), text: mark.text });
             }
-            let line = parsed.lines.pop().and_then(|line| line.below(&self.folder));
+            if answer.split_once(ANSWER_SCOPE).map_or("", |(_, folder)| folder) != self.folder {
+                continue;
+            }
+            stated.airflow = stated.airflow.or(parsed.airflow);
+            stated.spark = stated.spark.or(parsed.spark);
+            let line = parsed.lines.pop().map(|line| Line { number: ANSWER, ..line });
             let is_new = |line: &Line| stated.lines.iter().all(|one| one.matcher.as_str() != line.matcher.as_str());
             let line = line.filter(is_new);
             stated.lines.extend(line);
@@ -193,32 +198,23 @@ impl Stated {
         self.lines.iter().map(|line| line.runner)
     }
 
-    /// The most specific line for a path below the file's folder.
+    /// The most specific line for a path below the file's folder. A committed line outranks an answer, unless the answer names
+    /// this very file: that one was asked for because the file's syntax contradicts the committed pattern.
     pub(crate) fn of_path(&self, path: &str) -> Option<&Line> {
         let lines = self.lines.iter().filter(|line| !line.is_function() && line.matcher.is_match(path));
-        lines.max_by_key(|line| (line.names_file(path), line.fixed_path().len(), line.letters()))
+        lines.max_by_key(|line| (line.names_file(path), line.number != ANSWER, line.fixed_path().len(), line.letters()))
     }
 
-    /// The most specific line for a dotted name or a command.
+    /// The most specific line for a dotted name or a command. A committed line outranks an answer.
     pub(crate) fn of_function(&self, name: &str) -> Option<&Line> {
         self.lines
             .iter()
             .filter(|line| line.is_function() && line.matcher.is_match(name))
-            .max_by_key(|line| line.letters())
+            .max_by_key(|line| (line.number != ANSWER, line.letters()))
     }
 }
 
 impl Line {
-    /// An answer as a line of the file in `folder`, if it applies there.
-    fn below(self, folder: &str) -> Option<Self> {
-        let mut line = Self { number: ANSWER, ..self };
-        if !folder.is_empty() && !line.is_function() {
-            line.subject = format!("/{}", line.subject.strip_prefix(folder)?);
-            line.matcher = matcher(&line.subject).ok()?;
-        }
-        Some(line)
-    }
-
     fn is_function(&self) -> bool {
         self.subject.ends_with("()")
     }

@@ -3,6 +3,7 @@
 //! Only queries run on real tables. A write to one of the policy's tables runs on scratch copies, and of any other write only its
 //! query runs.
 
+mod access;
 mod causes;
 mod failure;
 mod results;
@@ -149,13 +150,18 @@ impl Sessions {
 }
 
 /// A session whose errors have no values.
-struct Concealing(Box<dyn EngineSession>);
+struct Concealing {
+    session: Box<dyn EngineSession>,
+    /// Whether the errors of a query's analysis are withheld too. They can name columns and tables behind a view.
+    hides_analysis: bool,
+}
 
 impl EngineSession for Concealing {
     fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Reply> {
-        Ok(match self.0.run(sql, wants_rows)? {
-            // These read no rows.
-            Reply::Refused(error) if !pattern!(r"^(?:DESCRIBE|USE|DROP TABLE|CREATE TABLE) ").is_match(sql) => {
+        let reads_no_rows = pattern!(r"^(?:DESCRIBE|USE|DROP TABLE|CREATE TABLE) ").is_match(sql);
+        let is_withheld = !reads_no_rows || self.hides_analysis && sql.starts_with("DESCRIBE QUERY ");
+        Ok(match self.session.run(sql, wants_rows)? {
+            Reply::Refused(error) if is_withheld => {
                 let class =
                     pattern!(r"\[[A-Z]+(?:[_.][A-Z]+)+\]").find(&error).map_or("an error", |class| class.as_str());
                 Reply::Refused(format!("{class}, whose text is withheld because it may quote values"))
@@ -169,7 +175,8 @@ impl Verifier<'_> {
     fn session(&self) -> Result<Box<dyn EngineSession>> {
         let session = (self.connect)()?;
         let has_masks = self.options.mapping.tables.iter().flat_map(changed_columns).next().is_some();
-        Ok(if self.conceals_values || has_masks { Box::new(Concealing(session)) } else { session })
+        let hides_analysis = self.options.readable.is_some();
+        Ok(if self.conceals_values || has_masks { Box::new(Concealing { session, hides_analysis }) } else { session })
     }
 
     pub(crate) fn open(&self) -> Result<Sessions> {
@@ -220,11 +227,14 @@ impl Verifier<'_> {
                 // Code that had moved already is no evidence of what it did with the old table.
                 let is_old = has(old, before, |one| !one.names_new_table);
                 if is_old && !has(new, after, |one| one.is_unedited()) {
-                    let verdict = match (self.step(&tables, &mut sessions, [before, after], None)?, &broken) {
-                        (Verdict::SameResult(_), Some(why)) => {
-                            Verdict::Binds(format!("an earlier statement of the file fails: {why}"))
-                        }
-                        (verdict, _) => verdict,
+                    let failure = broken.as_ref().map(|why| format!("an earlier statement of the file fails: {why}"));
+                    let verdict = match failure {
+                        // Without its `USE` or its temporary view, a name may mean another table than the one that was checked.
+                        Some(why) if self.options.readable.is_some() => Verdict::Parses(why),
+                        _ => match (self.step(&tables, &mut sessions, [before, after], None)?, failure) {
+                            (Verdict::SameResult(_), Some(why)) => Verdict::Binds(why),
+                            (verdict, _) => verdict,
+                        },
                     };
                     let causes = match verdict {
                         Verdict::Differs(_) => self.causes(&tables, &script, &new_steps[..=position])?,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::TableMapping;
 
-use super::causes;
+use super::{access, causes};
 use crate::edit::{Edit, Nesting, applied_to_text};
 use crate::lexer::Cursor;
 use crate::names::{Tables, quoted};
@@ -70,11 +70,22 @@ pub(super) fn of<'m>(tables: &Tables<'m>, script: &[Runnable], side: Side) -> Ve
     let mut session = Session { database: tables.options.database.clone(), ..Session::default() };
     let (mut steps, mut setup) = (Vec::<Step<'m>>::new(), Vec::new());
     let mut of_views = BTreeSet::new();
+    // Why nothing more of the file may run.
+    let mut barred: Option<String> = None;
     for Runnable { sql, mode, findings } in script {
         session.outer_mode.clone_from(mode);
         let mut rules = of_views.clone();
         let read = |site: Site<'_, 'm>, statement: &Statement| {
-            (part(site, statement, side, &mut rules), site.after(statement))
+            let (body, later) = part(site, statement, side, &mut rules);
+            let refusal = barred.clone().or_else(|| access::refusal(site, statement));
+            if matches!(statement.effect, Effect::Use(_) | Effect::Temporary(_)) {
+                barred.clone_from(&refusal);
+            }
+            let permitted = match refusal {
+                Some(why) => (body.map(|_| Body::Unknown(why)), None),
+                None => (body, later),
+            };
+            (permitted, site.after(statement))
         };
         let read = sql.clone().and_then(|sql| sql::alone(tables, (&sql, &session), read));
         let ((body, later), after) =

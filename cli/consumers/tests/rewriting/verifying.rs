@@ -123,3 +123,48 @@ fn a_scratch_table_in_another_tables_folder_is_neither_written_nor_dropped() {
     assert!(scan.unwrap_err().to_string().contains("no folder of its own"));
     assert!(log.last().unwrap().starts_with("DESCRIBE TABLE"), "{log:?}");
 }
+
+/// The statements that run for a script with the rights of a team that may read `shop.*`.
+fn run_for_team(script: &str) -> String {
+    let options = Options { readable: Some(vec!["shop.*".parse().expect("it is a pattern")]), ..options() };
+    let (scan, log) = verified(&options, &[("a.sql", script)], Fault::None, "");
+    scan.expect("the engine answers");
+    log.join("\n")
+}
+
+#[test]
+fn a_node_runs_statements_on_the_tables_of_the_policy_and_of_its_team() {
+    for script in [
+        "SELECT t.id FROM music.towns t JOIN shop.marker USING (id)",
+        "USE shop; SELECT t.id FROM music.towns t, marker",
+        "WITH a AS (SELECT 1 x), marker AS (SELECT x FROM a) SELECT t.id FROM music.towns t, marker",
+        "CREATE TEMPORARY VIEW v AS SELECT 1 x; SELECT t.id AS marker FROM music.towns t, v",
+        "SET spark.sql.session.timeZone=marker; SELECT id FROM music.towns",
+        "INSERT INTO music.towns SELECT id, dt FROM shop.marker",
+    ] {
+        assert!(run_for_team(script).contains("marker"), "{script}");
+    }
+}
+
+#[test]
+fn a_node_runs_nothing_that_reads_other_tables_or_writes_outside_of_scratch_tables() {
+    for script in [
+        "SELECT t.id FROM music.towns t JOIN hr.marker USING (id)",
+        "SELECT id FROM music.towns WHERE id IN (SELECT x FROM hr.marker)",
+        "SELECT t.id FROM music.towns t, other.shop.marker",
+        "SELECT t.id FROM music.towns t, parquet.`/hr/marker`",
+        "SELECT t.id FROM music.towns t, IDENTIFIER('hr.marker')",
+        "SELECT t.id FROM music.towns t, marker",
+        "USE hr; SELECT t.id FROM music.towns t, marker",
+        "USE music; WITH marker AS (SELECT x FROM marker) SELECT t.id FROM music.towns t, marker",
+        "USE music; CREATE TEMPORARY VIEW marker AS SELECT x FROM hr.pay; SELECT t.id FROM music.towns t, marker",
+        "INSERT INTO music.towns SELECT id, dt FROM hr.marker",
+        "INSERT INTO shop.marker SELECT id FROM music.towns",
+        "INSERT OVERWRITE DIRECTORY '/marker' SELECT id FROM music.towns",
+        "SELECT id, reflect('marker', 'run') FROM music.towns",
+        "SELECT id AS marker FROM music.towns /* /* */ -- */",
+        "SET spark.sql.defaultCatalog=marker; SELECT id FROM music.towns",
+    ] {
+        assert!(!run_for_team(script).contains("marker"), "{script}");
+    }
+}

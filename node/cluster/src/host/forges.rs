@@ -8,12 +8,16 @@ use skein_decisions::consumers::{
 };
 use skein_ledger::consumers::PullRequest;
 use skein_ledger::repositories::RepositoryHeads;
+use skein_model::hash::Hash256;
 
 /// Asks the node's model, so that the process which reads a repository needs no key for it.
 #[async_trait]
 pub trait Rewriter: Send + Sync {
     /// The model's reply, or the reason why there is none.
     async fn rewrite(&self, question: &RewriteQuestion) -> RewriteReply;
+
+    /// Is told the digest of the open uses before the model or the coding agent gets them, so that a later failure keeps the try.
+    fn note_try(&self, uses: Hash256);
 }
 
 /// Reaches the forges of the node's connections. Dropping a call ends its processes.

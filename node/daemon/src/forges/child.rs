@@ -20,6 +20,8 @@ const STATEMENT_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Runs the job on standard input.
 pub(crate) fn serve() -> Result<()> {
     skein_engine::worker::limit_own_process().context("the process cannot limit its memory")?;
+    // After the limits, one of which is a file that a hidden process cannot write.
+    super::hide_from_agent()?;
     let input = read_until_node_ends();
     // The parser's message could quote a secret.
     let job: Job = serde_json::from_str(&input.recv()?).map_err(|_| anyhow!("the job cannot be read"))?;
@@ -81,6 +83,7 @@ fn in_workshop<T>(
         folder: folder.path(),
         model: None,
         agent: None,
+        note_try: &|uses| output::json(&serde_json::to_string(&Report::<()>::Trying(uses))?),
         verifier: None,
     };
     work(workshop).map_err(|error| {

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use skein_consumers::delivery::{Forge, Repository};
 use skein_decisions::consumers::{DeliveryRequest, ForgeFailure, RewriteQuestion};
 use skein_model::connection::Connection;
+use skein_model::hash::Hash256;
 use skein_model::secret::Secret;
 
 /// The command of a coding agent, and its environment.
@@ -40,6 +41,8 @@ pub(super) enum Task {
 #[derive(Serialize, Deserialize)]
 pub(super) enum Report<T> {
     Question(RewriteQuestion),
+    /// The model or the agent is about to get the open uses that have this digest.
+    Trying(Hash256),
     Finished(Result<T, ForgeFailure>),
 }
 

@@ -21,7 +21,7 @@ use skein_node_config::Config;
 
 pub(crate) use child::serve;
 use messages::{Coding, Job, Task, open_forge, refused};
-pub(crate) use process::COMMAND;
+pub(crate) use process::{COMMAND, hide_from_agent};
 
 /// The folder of the child processes, in the data folder.
 const CHECKOUTS: &str = "skein-checkouts";

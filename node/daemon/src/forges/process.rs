@@ -31,6 +31,14 @@ fn is_inherited(name: &OsStr) -> bool {
         || name.starts_with("KRB5")
 }
 
+/// Keeps the coding agent, which runs as the same user, from reading this process' memory, environment and pipes.
+pub(crate) fn hide_from_agent() -> Result<()> {
+    #[cfg(target_os = "linux")]
+    rustix::process::set_dumpable_behavior(rustix::process::DumpableBehavior::NotDumpable)
+        .context("the process cannot be hidden from the coding agent")?;
+    Ok(())
+}
+
 /// A job's folder. A large checkout takes seconds to remove, so a thread does it.
 struct Folder(Option<TempDir>);
 
@@ -106,6 +114,10 @@ async fn supervise<T: DeserializeOwned>(
         let question = match serde_json::from_slice(&line).context("the process' report cannot be read")? {
             Report::Finished(outcome) => return Ok(outcome),
             Report::Question(question) => question,
+            Report::Trying(uses) => {
+                model.context("this job has no model")?.note_try(uses);
+                continue;
+            }
         };
         let reply = model.context("this job has no model")?.rewrite(&question).await;
         send(&mut input, &reply).await?;
@@ -114,6 +126,8 @@ async fn supervise<T: DeserializeOwned>(
 
 #[cfg(test)]
 mod tests {
+    use skein_decisions::consumers::{RewriteQuestion, RewriteReply};
+    use skein_model::hash::Hash256;
     use tokio::net::unix::pipe;
 
     use super::*;
@@ -144,6 +158,32 @@ mod tests {
         let checkouts = tempfile::tempdir().unwrap();
         let error = run_script("exit 3", checkouts.path()).await.unwrap_err().to_string();
         assert!(error.contains("exit status: 3"), "{error}");
+    }
+
+    #[derive(Default)]
+    struct Tries(std::sync::OnceLock<Hash256>);
+
+    #[async_trait::async_trait]
+    impl Rewriter for Tries {
+        async fn rewrite(&self, _: &RewriteQuestion) -> RewriteReply {
+            RewriteReply::default()
+        }
+
+        fn note_try(&self, uses: Hash256) {
+            self.0.set(uses).unwrap();
+        }
+    }
+
+    #[tokio::test]
+    async fn a_try_counts_although_the_child_crashes() {
+        let checkouts = tempfile::tempdir().unwrap();
+        let uses = Hash256::of(b"uses");
+        let report = serde_json::to_string(&Report::<()>::Trying(uses)).unwrap();
+        let mut command = Command::new("/bin/sh");
+        command.args(["-c", &format!("read -r job; echo '{report}'; exit 3")]);
+        let tries = Tries::default();
+        supervise::<String>(command, checkouts.path(), &"job", Some(&tries)).await.unwrap_err();
+        assert_eq!(tries.0.get(), Some(&uses));
     }
 
     #[tokio::test]

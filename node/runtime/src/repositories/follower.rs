@@ -3,22 +3,27 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_decisions::consumers::{DeliveryRequest, ForgeFailure, Mapping, NewPull, RepositoryRef};
+use async_trait::async_trait;
+use parking_lot::Mutex;
+use skein_decisions::consumers::{
+    DeliveryRequest, ForgeFailure, Mapping, NewPull, RepositoryRef, RewriteQuestion, RewriteReply,
+};
 use skein_decisions::repositories::{
     PollStep, RefusedAttempt, ScanInputs, after_poll, failure_outcome, is_draft, is_following, reading_outcome,
 };
-use skein_ledger::consumers::{PullRequest, PullState};
+use skein_ledger::consumers::{ConsumersReport, PullRequest, PullState, ScannedRepository, VIEWS_REPOSITORY};
 use skein_ledger::repositories::{FollowedRepository, RepositoryHeads, RepositoryOutcome};
 use skein_ledger::{Entry, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
+use skein_node_cluster::host::Rewriter;
 use skein_policy::{Policy, PolicyRepository, Repositories};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use super::FollowerContext;
-use crate::core::{ACTOR, recording};
+use crate::core::{ACTOR, Core, recording};
 
 /// Closing a pull request moves no head, so one poll in this many also reads the pull request.
 const POLLS_PER_PULL_CHECK: u32 = 10;
@@ -43,6 +48,24 @@ impl Assignment {
 
     fn digest(&self) -> Hash256 {
         self.inputs.digest_for(Some(&self.followed))
+    }
+}
+
+/// The node's model during one scan.
+struct ScanRewriter<'a> {
+    core: &'a Core,
+    /// The digest of the open uses that it or the coding agent was last given.
+    tried: Mutex<Option<Hash256>>,
+}
+
+#[async_trait]
+impl Rewriter for ScanRewriter<'_> {
+    async fn rewrite(&self, question: &RewriteQuestion) -> RewriteReply {
+        self.core.rewrite(question).await
+    }
+
+    fn note_try(&self, uses: Hash256) {
+        *self.tried.lock() = Some(uses);
     }
 }
 
@@ -178,7 +201,11 @@ impl Follower {
     async fn deliver(&mut self, assignment: &Assignment) -> Result<Option<RepositoryHeads>, ForgeFailure> {
         self.check_access(assignment)?;
         let request = self.request(assignment).await?;
-        let mut prepared = self.context.forges.prepare(&request, &*self.context.core).await?;
+        let model = ScanRewriter { core: &self.context.core, tried: Mutex::new(request.agent_tried) };
+        let outcome = self.context.forges.prepare(&request, &model).await;
+        self.agent_tried = model.tried.into_inner();
+        let mut prepared = outcome?;
+        prepared.agent_tried = prepared.agent_tried.or(self.agent_tried);
         self.agent_tried = prepared.agent_tried;
         self.draft = Some(request.is_draft);
         self.polls_since_pull_check = 0;
@@ -199,6 +226,12 @@ impl Follower {
                 Err(outage) => return Err(outage),
             }
         }
+        // The views go first, because the reading may let a cut-over be requested.
+        if let Some(report) = prepared.views.take()
+            && !self.record_views(assignment, request.views.as_ref(), report).await?
+        {
+            return Ok(None);
+        }
         let refused_heads = prepared.refusal.is_some().then(|| prepared.heads.clone());
         let outcome = reading_outcome(&self.name, &assignment.inputs, &assignment.followed, prepared);
         let is_recorded = self.record(assignment.followed.turn, outcome).await?;
@@ -208,9 +241,14 @@ impl Follower {
     async fn request(&self, assignment: &Assignment) -> Result<DeliveryRequest, ForgeFailure> {
         let Assignment { section, repository, inputs, followed, .. } = assignment;
         let core = &self.context.core;
-        let mapping = self.context.mappings.get(core, &self.policy, inputs.digest).await;
+        let views = self.recorded_views();
+        // A person who has recorded other definitions may have seen newer ones than a cached mapping has.
+        let definitions = views.as_ref().map(|views| &views.views);
+        let key = Hash256::of(format!("{} {definitions:?}", inputs.digest).as_bytes());
+        let mapping = self.context.mappings.get(core, &self.policy, key).await;
         let mapping =
             mapping.map_err(|problem| ForgeFailure::Outage { why: problem.brief(), retry_after_millis: None })?;
+        let engine_rules = section.verify.as_ref().map(|verify| core.config.rules_of(&verify.connection));
         Ok(DeliveryRequest {
             repositories: section.clone(),
             repository: repository.clone(),
@@ -219,10 +257,31 @@ impl Follower {
             mapping: Mapping { answers: Default::default(), ..mapping },
             moving: inputs.moving.clone(),
             answers: followed.answer_lines(),
-            mode: inputs.mode,
+            readable: engine_rules.map(|rules| rules.tables_of(&assignment.policy.metadata.owner)).unwrap_or_default(),
+            views,
             is_draft: assignment.is_draft,
             agent_tried: self.agent_tried.or(followed.reading.as_ref().and_then(|reading| reading.agent_tried)),
         })
+    }
+
+    fn recorded_views(&self) -> Option<ScannedRepository> {
+        let is_of_views = |one: &&ScannedRepository| one.repository == VIEWS_REPOSITORY;
+        self.context.core.ledger.read(|state| state.repositories(&self.policy).find(is_of_views).cloned())
+    }
+
+    /// Records the source's views if this is the policy's first repository, unless a person has replaced the `earlier` record
+    /// during the scan. Returns false if the ledger was away.
+    async fn record_views(
+        &self,
+        assignment: &Assignment,
+        earlier: Option<&ScannedRepository>,
+        report: ConsumersReport,
+    ) -> Result<bool, ForgeFailure> {
+        let first = assignment.policy.spec.repositories.as_ref().and_then(|section| section.include.first());
+        if first != Some(&assignment.repository) || self.recorded_views().as_ref() != earlier {
+            return Ok(true);
+        }
+        self.record_entry(Entry::ConsumersReported { policy: self.policy.clone(), report }).await
     }
 
     /// A lost reply or another node may have opened it already, so only the branch's pull request tells whether this failed.
@@ -237,12 +296,16 @@ impl Follower {
         }
     }
 
-    /// Returns whether the outcome is a fact. If the ledger was away or has moved on, the next poll decides again. A scan
-    /// that the ledger can never take is an error.
     async fn record(&self, turn: u64, outcome: RepositoryOutcome) -> Result<bool, ForgeFailure> {
         let policy = self.policy.clone();
         let entry =
             Entry::RepositoryFollowed { policy, repository: self.name.clone(), turn, outcome: Box::new(outcome) };
+        self.record_entry(entry).await
+    }
+
+    /// Returns whether the entry is a fact. If the ledger was away or has moved on, the next poll decides again. A scan
+    /// that the ledger can never take is an error.
+    async fn record_entry(&self, entry: Entry) -> Result<bool, ForgeFailure> {
         match recording::record(&self.context.core, entry, ACTOR).await {
             Ok(()) => Ok(true),
             Err(Problem { code: Code::RequestInvalid, why, .. }) => {

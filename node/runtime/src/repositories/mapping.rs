@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use skein_decisions::consumers::{Mapping, RewriteQuestion, RewriteReply, TableMapping, ViewMapping};
 use skein_decisions::repositories::newest_tables;
@@ -14,7 +13,6 @@ use skein_model::ids::{PolicyName, TableName};
 use skein_model::problem::Problem;
 use skein_model::round::SourceViews;
 use skein_model::source::ViewDefinition;
-use skein_node_cluster::host::Rewriter;
 use skein_policy::Policy;
 
 use crate::core::Core;
@@ -150,9 +148,9 @@ async fn mapped(core: &Core, migration: Migration) -> Result<Vec<TableMapping>, 
     Ok(migration.datasets().map(unplanned).collect())
 }
 
-#[async_trait]
-impl Rewriter for Core {
-    async fn rewrite(&self, question: &RewriteQuestion) -> RewriteReply {
+impl Core {
+    /// The model's reply, or the reason why there is none.
+    pub async fn rewrite(&self, question: &RewriteQuestion) -> RewriteReply {
         let question = serde_json::json!(question).to_string();
         let declined = |cannot: String| RewriteReply { cannot, ..RewriteReply::default() };
         match &self.model {

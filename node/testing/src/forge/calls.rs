@@ -8,6 +8,7 @@ use rand_chacha::rand_core::{RngCore, SeedableRng};
 use skein_decisions::consumers::{DeliveryRequest, ForgeFailure, NewPull, PreparedDelivery, PullStatus, RepositoryRef};
 use skein_ledger::consumers::PullRequest;
 use skein_ledger::repositories::RepositoryHeads;
+use skein_model::hash::Hash256;
 use skein_node_cluster::host::{Forges, ProgramCall, Programs, Rewriter};
 use tokio::time::{Instant, sleep};
 
@@ -170,7 +171,8 @@ impl Forges for MemoryForge {
         self.call(ForgeCall::Heads, &repository.name, move |repository| Ok(repository.heads(&branch))).await
     }
 
-    async fn prepare(&self, request: &DeliveryRequest, _: &dyn Rewriter) -> Result<PreparedDelivery, ForgeFailure> {
+    async fn prepare(&self, request: &DeliveryRequest, model: &dyn Rewriter) -> Result<PreparedDelivery, ForgeFailure> {
+        model.note_try(Hash256::default());
         let sent = request.clone();
         self.call(ForgeCall::Prepare, &request.repository.name, move |repository| Ok(repository.prepare(&sent))).await
     }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use skein_ledger::access::tables::{ConnectionRules, CutoverRights};
-use skein_ledger::consumers::PullState;
+use skein_ledger::consumers::{ConsumersReport, PullState};
 use skein_model::connection::{Connection, ForgeConnection};
 use skein_model::secret::Secret;
 use skein_node_cluster::env::Env;
@@ -123,6 +123,17 @@ impl MemoryForge {
     /// Refuses or allows Skein's merges, by a rule that the status of a pull request does not show.
     pub fn set_refusing_merges(&self, repository: &str, is_refusing: bool) {
         self.inner().repository(repository).refuses_merges = is_refusing;
+    }
+
+    /// Lets a repository's scans give this record of the source's views.
+    pub fn set_views(&self, repository: &str, report: ConsumersReport) {
+        self.inner().repository(repository).views = Some(report);
+    }
+
+    /// The number of a repository's scans that would have run a coding agent.
+    #[must_use]
+    pub fn agent_runs(&self, repository: &str) -> usize {
+        self.inner().repository(repository).agent_runs
     }
 
     /// Begins or ends an outage.

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_decisions::consumers::{DeliveryMode, DeliveryRequest, ForgeFailure, NewPull, PreparedDelivery, PullStatus};
-use skein_ledger::consumers::{Consumer, ConsumerState, PullRequest, PullState, RepositoryScan, ScannedCommit};
+use skein_decisions::consumers::{DeliveryRequest, ForgeFailure, NewPull, PreparedDelivery, PullStatus};
+use skein_ledger::consumers::{
+    Consumer, ConsumerState, ConsumersReport, PullRequest, PullState, RepositoryScan, ScannedCommit,
+};
 use skein_ledger::repositories::{CodeChoice, CodeQuestion, RepositoryHeads};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
@@ -90,6 +92,10 @@ pub(super) struct Repository {
     pub(super) pulls: Vec<Pull>,
     pub(super) has_failing_checks: bool,
     pub(super) refuses_merges: bool,
+    /// The record of the source's views that its scans give.
+    pub(super) views: Option<ConsumersReport>,
+    /// The number of requests that would have run a coding agent.
+    pub(super) agent_runs: usize,
     /// The effects of the present call.
     pub(super) new_events: Vec<Event>,
 }
@@ -164,7 +170,8 @@ impl Repository {
 
     pub(super) fn prepare(&mut self, request: &DeliveryRequest) -> PreparedDelivery {
         let branch = &request.branch;
-        let delivers = request.mode == DeliveryMode::Deliver;
+        self.agent_runs += usize::from(request.agent_tried.is_none());
+        let delivers = !request.moving.is_empty();
         let is_mapped = |(_, table): &Use| request.mapping.tables.iter().any(|mapped| mapped.old == *table);
         let uses: Vec<Use> = self.uses().filter(is_mapped).collect();
         let needs_edit = |one: &&Use| request.moving.contains(&one.1) && !self.is_moved(one, branch);
@@ -202,6 +209,7 @@ impl Repository {
             scan: RepositoryScan { consumers, unread_files: 0, pull_request: pull, commit: Some(commit) },
             questions: questions.into_values().collect(),
             to_open: (delivers && has_changes && !is_open).then(|| new_pull(branch, request.is_draft)),
+            views: self.views.clone(),
             ..PreparedDelivery::default()
         }
     }

@@ -2,7 +2,7 @@
 
 use axum::http::{Method, StatusCode};
 use serde_json::json;
-use skein_ledger::consumers::PullState;
+use skein_ledger::consumers::{ConsumersReport, PullState, RepositoryScan, VIEWS_REPOSITORY};
 use skein_testing::forge::{Event, ForgeCall, ForgeFault, Job, RETRY_AFTER};
 use tokio::time::sleep;
 
@@ -92,6 +92,33 @@ fn two_hundred_repositories_get_one_pull_request_each_and_are_then_only_polled()
         assert!(calls.iter().all(|(call, _)| matches!(call, ForgeCall::Heads | ForgeCall::Pull)), "{calls:?}");
         assert!(calls.len() >= 2 * names.len());
     });
+}
+
+#[test]
+fn a_scan_that_fails_after_the_agent_has_run_does_not_run_it_again() {
+    simulate(async {
+        let shop = Shop::new().await;
+        (0..4).for_each(|_| shop.forge.fail_next(ForgeCall::Prepare, ForgeFault::AnswerLost));
+        shop.apply("").await;
+        assert_eq!([ETL, REPORTS].map(|name| shop.forge.agent_runs(name)), [1, 1]);
+    });
+}
+
+#[test]
+fn only_the_first_repository_records_the_sources_views() {
+    for (repository, is_first) in [(ETL, true), (REPORTS, false)] {
+        simulate(async {
+            let shop = Shop::new().await;
+            let scan = Some(RepositoryScan::default());
+            let report = ConsumersReport { repository: VIEWS_REPOSITORY.to_owned(), scan, ..Default::default() };
+            shop.forge.set_views(repository, report);
+            shop.apply("").await;
+            let policy = "p".into();
+            let is_recorded =
+                shop.site.node.read(|state| state.repositories(&policy).any(|one| one.repository == VIEWS_REPOSITORY));
+            assert_eq!(is_recorded, is_first);
+        });
+    }
 }
 
 #[test]

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use skein_ledger::consumers::{PullRequest, RepositoryScan, StatementResults};
+use skein_ledger::consumers::{ConsumersReport, PullRequest, RepositoryScan, ScannedRepository, StatementResults};
 use skein_ledger::repositories::{CodeQuestion, RepositoryHeads};
+use skein_model::glob::Glob;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_policy::{PolicyRepository, Repositories};
@@ -21,15 +22,6 @@ pub struct RepositoryRef {
     pub name: String,
 }
 
-/// How far the work on a repository goes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum DeliveryMode {
-    /// No table is published yet, so nothing is pushed, and no engine or agent is asked.
-    ScanOnly,
-    /// The edits are made, verified and pushed.
-    Deliver,
-}
-
 /// Asks to scan and edit one repository.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DeliveryRequest {
@@ -41,12 +33,14 @@ pub struct DeliveryRequest {
     pub branch: String,
     /// The policy's tables, all of which are scanned for.
     pub mapping: Mapping,
-    /// The sources whose uses are edited.
+    /// The sources whose uses are edited. Without any, nothing is pushed, and no engine or agent is asked.
     pub moving: BTreeSet<TableName>,
     /// People's answers, as further lines of `.skein-engines`.
     pub answers: Vec<String>,
-    /// How far the work goes.
-    pub mode: DeliveryMode,
+    /// The tables that the policy's team may read on the verifying engine, beside the policy's own.
+    pub readable: Vec<Glob>,
+    /// The last record of the source's views.
+    pub views: Option<ScannedRepository>,
     /// Whether the pull request is to be a draft.
     pub is_draft: bool,
     /// A digest of the task that the coding agent was last given.
@@ -79,8 +73,10 @@ pub struct PreparedDelivery {
     pub results: StatementResults,
     /// The doubts that are left.
     pub questions: Vec<CodeQuestion>,
-    /// A digest of the task that the coding agent was last given.
+    /// A digest of the uses that the model and the coding agent have left open; none if their edits are not on the branch.
     pub agent_tried: Option<Hash256>,
+    /// The new record of the source's views, unless they are not known or there is nothing to record.
+    pub views: Option<ConsumersReport>,
     /// Present if the branch has edits and no open pull request.
     pub to_open: Option<NewPull>,
     /// Why a person is needed: a wrong edit, a conflict, or a closed pull request.

@@ -6,7 +6,7 @@ mod mapping;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use delivery::{DeliveryMode, DeliveryRequest, ForgeFailure, NewPull, PreparedDelivery, PullStatus, RepositoryRef};
+pub use delivery::{DeliveryRequest, ForgeFailure, NewPull, PreparedDelivery, PullStatus, RepositoryRef};
 pub use mapping::{ColumnFate, Mapping, NewColumn, OldColumn, TableMapping, ViewMapping};
 
 /// Asks the agent's model to rewrite a statement that no rule can.

@@ -15,7 +15,6 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, NodeId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 
-use crate::consumers::DeliveryMode;
 pub use polling::{PollStep, RefusedAttempt, after_poll, failure_outcome, reading_outcome};
 
 /// The facts in the ledger that the scans of all of a policy's repositories depend on.
@@ -23,10 +22,8 @@ pub use polling::{PollStep, RefusedAttempt, after_poll, failure_outcome, reading
 pub struct ScanInputs {
     /// The name of Skein's branch.
     pub branch: String,
-    /// The sources whose uses are edited.
+    /// The sources whose uses are edited. All are published, since no engine can verify an edit before that.
     pub moving: BTreeSet<TableName>,
-    /// How far the work goes.
-    pub mode: DeliveryMode,
     /// When a table last got new rules, or 0.
     pub rules_changed_at: u64,
     /// Covers the other fields, the policy's version and the tables' rules. A round that only copies rows leaves it the same.
@@ -42,22 +39,16 @@ impl ScanInputs {
         let cutover = open_cutover(state, policy);
         let moves = |table: &&Migration| match cutover {
             _ if table.is_handed_over() => true,
+            _ if !table.is_published() => false,
             Some(cutover) => cutover.tables.binary_search(&table.id).is_ok(),
             None => is_wanted(table),
         };
         let moving: BTreeSet<TableName> =
             tables.iter().copied().filter(moves).flat_map(Migration::datasets).cloned().collect();
-        let is_published = tables.iter().any(|table| table.is_published());
         let branch = branch_of(state, policy);
         let facts: Vec<TableFacts> = tables.iter().copied().map(TableFacts::of).collect();
         let digest = digest_of(&(record.policy.hash, &branch, &moving, facts));
-        Self {
-            branch,
-            moving,
-            mode: if is_published { DeliveryMode::Deliver } else { DeliveryMode::ScanOnly },
-            rules_changed_at: state.rules_changed_at(policy),
-            digest,
-        }
+        Self { branch, moving, rules_changed_at: state.rules_changed_at(policy), digest }
     }
 
     /// The `inputs` of a reading of one repository, which also cover its answers.

@@ -194,14 +194,14 @@ impl Shop {
 #[test]
 fn a_reading_holds_until_a_table_is_published_or_the_policy_changes() {
     let mut shop = Shop::new(&json!({}));
-    assert_eq!(shop.inputs().mode, DeliveryMode::ScanOnly);
+    assert!(shop.inputs().moving.is_empty());
     assert_eq!(shop.unread().unwrap(), "repository data/etl has not been scanned yet");
     shop.read(delivery());
     assert_eq!(shop.unread(), None);
     assert_eq!(shop.state().reviewed_commits(&policy())[ETL].commit, "edits");
 
     shop.scenario.commit(shop.tables[0]);
-    assert_eq!(shop.inputs().mode, DeliveryMode::Deliver);
+    assert_eq!(shop.inputs().moving, [TableName::new("d", "a")].into());
     assert!(shop.unread().is_some());
     shop.read(delivery());
     shop.apply(ETL, &json!({ "rename": true }));
@@ -261,6 +261,7 @@ fn a_cutover_chooses_the_moving_tables_and_one_of_all_tables_needs_no_new_scan()
 
     let mut cancelled = Shop::new(&json!({}));
     cancelled.scenario.request(cancelled.tables[0], Request::Cancel);
+    cancelled.scenario.commit(cancelled.tables[1]);
     assert_eq!(moving(&cancelled), ["d.b"]);
 }
 

@@ -78,6 +78,13 @@ impl ConnectionRules {
         self.access.as_ref().is_none_or(|rules| rules.iter().any(fits))
     }
 
+    /// The patterns of the tables that policies of `team` may use.
+    #[must_use]
+    pub fn tables_of(&self, team: &str) -> Vec<Glob> {
+        let Some(rules) = &self.access else { return vec!["*.*".parse().expect("it is a pattern")] };
+        rules.iter().filter(|rule| rule.is_for(team)).flat_map(|rule| rule.tables.clone()).collect()
+    }
+
     /// Whether a cut-over may rename the tables of this connection.
     #[must_use]
     pub fn allows_rename(&self) -> bool {

@@ -58,7 +58,7 @@ impl Tables {
         mapping.catalog = arguments.catalog.clone().unwrap_or(mapping.catalog);
         let engine = if arguments.hive { LegacyEngine::Hive } else { LegacyEngine::Spark };
         let (database, variables) = (arguments.database.clone(), arguments.variables.iter().cloned().collect());
-        Ok(Self { options: Options { mapping, engine, database, variables }, client, is_applied })
+        Ok(Self { options: Options { mapping, engine, database, variables, readable: None }, client, is_applied })
     }
 
     fn path(&self, last: &str) -> String {
@@ -139,18 +139,12 @@ impl Tables {
 
     /// Replaces the node's record of the source's views, and returns the uses in it.
     fn record_views(&self, attempted: &[NewView], fingerprints: BTreeMap<TableName, Hash256>) -> Result<Vec<Consumer>> {
-        let mapping = &self.options.mapping;
         let earlier = self.recorded()?.into_iter().find(|one| one.repository == VIEWS_REPOSITORY);
-        let valid = earlier.as_ref().map(|earlier| views::still_valid(mapping, earlier)).unwrap_or_default();
-        let uses = views::uses_to_record(&self.options, &valid, attempted);
-        if earlier.is_some() || !uses.is_empty() {
-            let mut views = earlier.map(|earlier| earlier.views).unwrap_or_default();
-            views.extend(fingerprints);
-            let scan = report::recorded(uses.clone(), 0, None);
-            let body = json!({ "repository": VIEWS_REPOSITORY, "scan": scan, "views": views });
-            self.send(&body)?;
-        }
-        Ok(uses)
+        let Some(report) = views::report(&self.options, earlier.as_ref(), attempted, fingerprints) else {
+            return Ok(Vec::new());
+        };
+        self.send(&json!({ "repository": report.repository, "scan": report.scan, "views": report.views }))?;
+        Ok(report.scan.map(|scan| scan.consumers).unwrap_or_default())
     }
 
     /// Records the outcome of `--create`. A view that was replaced under its own name has a new definition now.

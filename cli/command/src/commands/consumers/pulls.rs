@@ -103,6 +103,7 @@ pub(super) fn run(
             folder: folder.path(),
             model: model.as_ref().map(|ask| ask as Ask<'_>),
             agent: None,
+            note_try: &|_| Ok(()),
             verifier,
         };
         let delivered = deliver(&workshop, &tables.options, &|results| tables.report_results(results))?;

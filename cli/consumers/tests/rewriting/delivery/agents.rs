@@ -3,8 +3,10 @@
 use std::cell::Cell;
 
 use skein_consumers::delivery::AgentCommand;
-use skein_protocol::consumers::{RewriteQuestion, RewriteReply};
+use skein_model::source::ViewDefinition;
+use skein_protocol::consumers::{RewriteQuestion, RewriteReply, ViewMapping};
 
+use super::remote::TOKEN;
 use super::*;
 
 const OPEN: &str = "echo '*: spark' >.skein-engines; echo 'SELECT 1' >other.sql
@@ -68,6 +70,7 @@ fn a_bad_edit_is_discarded_and_the_next_try_is_told_why() {
         (format!("{RIGHT}; echo 'WHERE boom' >>a.sql"), "withheld"),
         (format!("{RIGHT}; echo '-- skein:ignore' >>a.sql"), "a comment with"),
         (format!("{RIGHT}; echo \"-- $TASKS\" >>a.sql"), "a value of its environment"),
+        (format!("{RIGHT}; echo '-- {TOKEN}' >>a.sql"), "the forge's token"),
         (format!("{RIGHT}; echo '*: other' >.skein-engines"), "touched .skein-engines"),
         (format!("{RIGHT}; mv a.sql b.sql; ln -s b.sql a.sql"), "a link"),
     ] {
@@ -102,4 +105,70 @@ fn a_models_edit_is_asked_for_once_and_waits_for_a_review_without_an_engine() {
     assert!(second.scan.consumers[0].by_model);
     assert_eq!(second.heads, first.heads);
     assert_eq!(calls.get(), 1);
+}
+
+#[test]
+fn an_agents_edit_that_was_not_compared_stays_open_until_an_answer() {
+    let remote = Remote::with(OPEN);
+    let first = remote.opened(remote.with_agent(&request(), &format!("{RIGHT}; echo 'LIMIT 1; SELECT 1' >>a.sql")));
+    assert_eq!(states(&first), [NeedsPerson]);
+    assert_eq!(states(&remote.with_agent(&request(), "exit 1")), [NeedsPerson]);
+    let answers = vec![first.questions[0].choices[0].line.clone()];
+    assert_eq!(states(&remote.with_agent(&DeliveryRequest { answers, ..request() }, "exit 1")), [Moved]);
+}
+
+#[test]
+fn a_try_is_reported_before_it_fails_and_is_not_repeated() {
+    let remote = Remote::with(OPEN);
+    let tried = Cell::new(None);
+    let note_try = |uses| {
+        tried.set(Some(uses));
+        Ok(())
+    };
+    let ask = |_: &RewriteQuestion| -> anyhow::Result<RewriteReply> { anyhow::bail!("the node has gone") };
+    let prepare = |request: &DeliveryRequest| {
+        remote.in_workshop(|workshop| {
+            delivery::prepare(&Workshop { model: Some(&ask), note_try: &note_try, ..workshop }, request)
+        })
+    };
+    prepare(&request()).unwrap_err();
+    let second = prepare(&DeliveryRequest { agent_tried: tried.get(), ..request() }).unwrap();
+    assert_eq!(states(&second), [NeedsPerson]);
+}
+
+#[test]
+fn an_answer_holds_only_for_its_engines_file_and_yields_to_a_committed_line() {
+    let remote = Remote::with(
+        "for folder in . sub; do mkdir -p $folder; touch $folder/.skein-engines
+           echo 'db.fire(\"SELECT song FROM music.plays\")' >$folder/a.py
+         done",
+    );
+    let asked = remote.prepare(&request()).questions;
+    assert_eq!(asked.len(), 2, "{asked:?}");
+    let answered = |at: usize| DeliveryRequest { answers: vec![asked[at].choices[0].line.clone()], ..request() };
+    assert_eq!(states(&remote.prepare(&answered(0))), [Moved, NeedsPerson]);
+    assert_eq!(states(&remote.prepare(&answered(1))), [NeedsPerson, Moved]);
+
+    let remote =
+        Remote::with("echo '*: trino' >.skein-engines; mkdir etl; echo 'SELECT song FROM music.plays' >etl/a.sql");
+    let outranked = DeliveryRequest { answers: vec!["etl/**/*.sql: spark".to_owned()], ..request() };
+    assert_eq!(states(&remote.prepare(&outranked)), [NeedsPerson]);
+}
+
+#[test]
+fn a_delivery_has_the_record_of_the_sources_views() {
+    let remote = Remote::with(READER);
+    let mut request = request();
+    assert_eq!(remote.prepare(&request).views, None);
+    let view = TableName::new("music", "hits");
+    let definition = ViewDefinition {
+        query: "SELECT id FROM music.towns".to_owned(),
+        reads: vec![TableName::new("music", "towns")],
+        ..ViewDefinition::default()
+    };
+    request.mapping.keeps_names = true;
+    request.mapping.other_views = Some(vec![ViewMapping { old: view.clone(), new: view.clone(), definition }]);
+    let report = remote.prepare(&request).views.unwrap();
+    assert!(report.views.contains_key(&view));
+    assert!(report.scan.unwrap().consumers[0].has_moved());
 }

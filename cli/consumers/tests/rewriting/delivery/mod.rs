@@ -5,7 +5,7 @@ mod remote;
 
 use serde_json::json;
 use skein_consumers::delivery::{self, Author, CommitSettings, Workshop};
-use skein_decisions::consumers::{DeliveryMode, DeliveryRequest, PreparedDelivery};
+use skein_decisions::consumers::{DeliveryRequest, PreparedDelivery};
 use skein_ledger::consumers::ConsumerState::{self, Moved, NeedsEdit, NeedsPerson};
 use skein_model::ids::TableName;
 
@@ -23,7 +23,8 @@ fn request() -> DeliveryRequest {
         moving: mapping.tables.iter().map(|table| table.old.clone()).collect(),
         mapping,
         answers: Vec::new(),
-        mode: DeliveryMode::Deliver,
+        readable: Vec::new(),
+        views: None,
         is_draft: true,
         agent_tried: None,
     }
@@ -40,7 +41,16 @@ impl Remote {
             signs: false,
         };
         let Self { forge, repository, .. } = self;
-        work(Workshop { forge, repository, commit, folder: folder.path(), model: None, agent: None, verifier: None })
+        work(Workshop {
+            forge,
+            repository,
+            commit,
+            folder: folder.path(),
+            model: None,
+            agent: None,
+            note_try: &|_| Ok(()),
+            verifier: None,
+        })
     }
 
     fn prepare(&self, request: &DeliveryRequest) -> PreparedDelivery {
@@ -131,7 +141,7 @@ fn only_moving_tables_are_edited_on_the_policys_branch_and_a_scan_pushes_nothing
     remote.commit("release", &format!("{READER}; echo 'SELECT id FROM music.towns' >b.sql"));
     let mut request = request();
     request.repository.branch = Some("release".to_owned());
-    let scanned = remote.prepare(&DeliveryRequest { mode: DeliveryMode::ScanOnly, ..request.clone() });
+    let scanned = remote.prepare(&DeliveryRequest { moving: [].into(), ..request.clone() });
     assert_eq!(states(&scanned), [NeedsEdit, NeedsEdit]);
     assert_eq!(scanned.heads.branch, None);
     assert_eq!(scanned.questions, []);

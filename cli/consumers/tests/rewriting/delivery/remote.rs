@@ -11,6 +11,8 @@ use serde_json::{Value, json};
 use skein_consumers::delivery::{Forge, ForgeCaller, Repository};
 use skein_model::connection::ForgeKind;
 
+pub(super) const TOKEN: &str = "token-of-the-test-forge";
+
 pub(super) struct Remote {
     pub(super) folder: tempfile::TempDir,
     pub(super) forge: Forge,
@@ -33,7 +35,7 @@ impl Remote {
                 serve(stream, &root, &served).expect("the request is served");
             }
         });
-        let forge = Forge::new(ForgeKind::Gitea, "token".to_owned(), String::new(), None, ForgeCaller::Node);
+        let forge = Forge::new(ForgeKind::Gitea, TOKEN.to_owned(), String::new(), None, ForgeCaller::Node);
         crate::commits::run(folder.path(), "git init -q --bare -b main team/etl.git; git clone -q team/etl.git work");
         let remote =
             Self { folder, forge: forge.expect("it is valid"), repository: url.parse().expect("it is a URL"), pulls };

@@ -6,7 +6,6 @@ use skein_ledger::access::Permission;
 use skein_ledger::consumers::{ConsumersReport, ScannedRepository};
 use skein_ledger::{Answer, Entry};
 use skein_model::ids::PolicyName;
-use skein_node_cluster::host::Rewriter;
 use skein_node_runtime::repositories;
 use skein_protocol::consumers::{Mapping, RewriteQuestion, RewriteReply};
 
