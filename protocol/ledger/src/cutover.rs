@@ -47,7 +47,7 @@ pub enum CutoverStep {
     SwitchBack,
     /// The tables are handed over, and the writers must stay stopped until the pull requests are merged.
     Merge,
-    /// Its tables are back, and the writers must stay stopped until the opposite pull requests are merged.
+    /// It was reverted or given up, and the writers must stay stopped until the opposite pull requests are merged.
     MergeBack,
 }
 
@@ -58,7 +58,7 @@ impl CutoverStep {
         matches!(self, Self::Done | Self::Aborted | Self::Reverted | Self::PartlyReverted)
     }
 
-    /// Whether a revert is under way.
+    /// Whether tables or code are on their way back.
     #[must_use]
     pub fn is_reverting(self) -> bool {
         matches!(self, Self::Revert | Self::MergeBack | Self::SwitchBack)
@@ -137,6 +137,9 @@ pub struct CutoverSettings {
     /// Whether the writers are stopped only in the policy's time slot.
     #[serde(default)]
     pub has_slot: bool,
+    /// The hash of that slot, because an approval is given for its times.
+    #[serde(default)]
+    pub slot_hash: Option<Hash256>,
 }
 
 impl CutoverSettings {
@@ -158,7 +161,15 @@ impl CutoverSettings {
             checks_writers: true,
             merges: rules.merge,
             has_slot: rules.slot.is_some(),
+            slot_hash: rules.slot.as_ref().map(|slot| Hash256::of_document(slot).expect("a slot has a JSON form")),
         }
+    }
+
+    /// Whether both agree on the approvals, on who merges, and on the slot.
+    #[must_use]
+    pub fn has_terms_of(&self, other: &Self) -> bool {
+        let terms = |one: &Self| (one.approvals, one.not_by_requester, one.merges, one.slot_hash);
+        terms(self) == terms(other)
     }
 
     /// The value of `accepted_window` for a window.
@@ -216,6 +227,15 @@ pub struct Cutover {
     /// Whether it has a slot and a person aborted it. The fleet then requests no other.
     #[serde(default)]
     pub is_declined: bool,
+    /// The pull requests that people are known to have merged before the hand-over, by repository.
+    #[serde(default)]
+    pub early_merges: BTreeMap<String, ReviewedCommit>,
+    /// Whether a person has confirmed the step `Merge`, so that new code may be live without a merge.
+    #[serde(default)]
+    pub is_code_confirmed: bool,
+    /// Why it was given up, while it waits in `MergeBack` for the old code.
+    #[serde(default)]
+    pub abort_reason: Option<Problem>,
 }
 
 impl Cutover {
@@ -256,6 +276,9 @@ impl Cutover {
             reverting: BTreeSet::new(),
             commits: BTreeMap::new(),
             is_declined: false,
+            early_merges: BTreeMap::new(),
+            is_code_confirmed: false,
+            abort_reason: None,
         }
     }
 
@@ -286,10 +309,28 @@ impl Cutover {
         }
     }
 
-    /// The step that follows once tables and code are in place: after a hand-over, or after a revert.
+    /// The pull requests whose code may be live, by repository. `MergeBack` settles each before the writers go back.
+    #[must_use]
+    pub fn live_pulls(&self) -> BTreeMap<String, ReviewedCommit> {
+        let mut pulls = self.early_merges.clone();
+        pulls.extend(self.commits.clone());
+        pulls
+    }
+
+    /// Whether it is given up, and no forge has shown a merge so far. The forges are asked once more before its writers go on.
+    #[must_use]
+    pub fn may_have_unseen_merge(&self) -> bool {
+        self.step == CutoverStep::Resume
+            && !self.commits.is_empty()
+            && !self.began.contains_key(&CutoverStep::MergeBack)
+    }
+
+    /// The step that follows once tables and code are in place: after a hand-over, a revert or an abort.
     #[must_use]
     pub fn after_merges(&self) -> CutoverStep {
-        if !self.settings.has_command {
+        if !self.began.contains_key(&CutoverStep::HandOver) && self.step == CutoverStep::MergeBack {
+            self.release()
+        } else if !self.settings.has_command {
             CutoverStep::Done
         } else if self.step.is_reverting() {
             CutoverStep::SwitchBack
@@ -298,9 +339,13 @@ impl Cutover {
         }
     }
 
-    /// The step that gives it up.
+    /// The step that gives it up. Stopped writers must not go on with the new code.
     #[must_use]
     pub fn way_out(&self) -> CutoverStep {
+        if self.stopped_at.is_some() && !self.early_merges.is_empty() { CutoverStep::MergeBack } else { self.release() }
+    }
+
+    fn release(&self) -> CutoverStep {
         if self.settings.has_command && self.stopped_at.is_some() { CutoverStep::Resume } else { CutoverStep::Aborted }
     }
 }

@@ -9,7 +9,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::problem::Problem;
 
-use crate::consumers::{ConsumersReport, PullRequest};
+use crate::consumers::{ConsumersReport, PullRequest, PullState};
 
 /// Most questions that are recorded for a repository. Further ones appear as these are settled.
 pub const MAX_QUESTIONS: usize = 100;
@@ -21,6 +21,8 @@ pub const MAX_QUESTION_CHARS: usize = 600;
 /// The commit ids of a repository's two branches.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RepositoryHeads {
+    /// The name of the branch that the policy names, or else of the default branch.
+    pub base_branch: String,
     /// The head of the branch that the policy names.
     pub base: String,
     /// The head of Skein's branch, if that exists.
@@ -118,6 +120,18 @@ impl FollowedRepository {
         answers.into_iter().map(|answer| answer.line.clone()).collect()
     }
 
+    /// The pull request of its last reading, if that is in this state. Its commit is empty once the branch is deleted.
+    pub(crate) fn pull_in(&self, state: PullState) -> Option<ReviewedCommit> {
+        let reading = self.reading.as_ref()?;
+        let pull = reading.pull.as_ref().filter(|pull| pull.state == state)?;
+        Some(ReviewedCommit {
+            branch: reading.branch.clone(),
+            base_branch: reading.heads.base_branch.clone(),
+            commit: reading.heads.branch.clone().unwrap_or_default(),
+            url: pull.url.clone(),
+        })
+    }
+
     /// The questions of its last reading that have no answer.
     pub fn open_questions(&self) -> impl Iterator<Item = &CodeQuestion> {
         let questions = self.reading.iter().flat_map(|reading| &reading.questions);
@@ -152,6 +166,8 @@ pub enum RepositoryOutcome {
 pub struct ReviewedCommit {
     /// Skein's branch.
     pub branch: String,
+    /// The branch into which it must be merged.
+    pub base_branch: String,
     /// The commit's id.
     pub commit: String,
     /// The pull request's page.

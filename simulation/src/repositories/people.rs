@@ -77,17 +77,19 @@ impl People {
         Ok(Progress::Waiting(format!("cut-over {}: {}; {:?}", cutover.number, cutover.summary, cutover.problem)))
     }
 
-    /// Skein neither merges nor accepts a head that is not approved, so a person does both.
+    /// Skein neither merges nor accepts a head that is not approved, so a person does both. A person also merges onto a new base.
     fn help_to_merge(&self, course: &mut Course, cutover: &CutoverView) -> Result<(), String> {
         let mut has_amended = false;
         let mut has_open = false;
+        let has_new_base = cutover.problem.as_ref().is_some_and(|problem| problem.why.contains("not scanned"));
         for approved in &cutover.pull_requests {
             let pulls = self.forge.pulls(&approved.repository);
             let pull = pulls.first().ok_or("the forge lacks an approved pull request")?;
             let is_amended = pull.head != approved.commit;
             has_amended |= is_amended;
             has_open |= pull.state == PullState::Open;
-            if pull.state == PullState::Open && (is_amended || !self.lets_skein_merge) && course.draw.chance(30) {
+            let needs_person = is_amended || has_new_base || !self.lets_skein_merge;
+            if pull.state == PullState::Open && needs_person && course.draw.chance(30) {
                 self.forge.merge_by_hand(&approved.repository);
             }
         }

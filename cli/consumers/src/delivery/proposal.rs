@@ -264,7 +264,7 @@ impl<'a> Proposal<'a> {
             is_draft: is_draft && (open.is_some() || to_open.is_some()),
             refusal: if let Action::Refuse(why) = &self.action { Some(why.clone()) } else { None },
             why_left: if let Action::Leave(why) = &self.action { Some(why.clone()) } else { None },
-            heads: RepositoryHeads { base: base.clone(), branch: tip },
+            heads: RepositoryHeads { base_branch: base_branch.clone(), base: base.clone(), branch: tip },
             to_open,
             scan: self.scans.old,
             warnings: self.warnings,

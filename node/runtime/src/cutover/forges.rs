@@ -1,4 +1,4 @@
-//! Asks the forges about a cut-over's pull requests, merges them, and opens the opposite ones after a revert.
+//! Asks the forges about a cut-over's pull requests, merges them, and opens the opposite ones after a revert or an abort.
 //!
 //! Every pass begins by reading the pull request, so a lost answer or a new leader repeats no effect.
 
@@ -11,7 +11,7 @@ use skein_decisions::cutover::pulls::{self, PullAction, PullFinding};
 use skein_ledger::consumers::PullState;
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::repositories::ReviewedCommit;
-use skein_ledger::{Entry, Migration, State};
+use skein_ledger::{Entry, State};
 use skein_model::ids::ConnectionName;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::Forges;
@@ -22,6 +22,8 @@ use crate::core::Core;
 const REPOSITORIES_AT_ONCE: usize = 8;
 /// An opposite commit needs a clone.
 const REPOSITORY_LIMIT: Duration = Duration::from_secs(10 * 60);
+/// The writers of an aborted cut-over wait this long at most for a forge that does not answer.
+const LAST_CHECK_LIMIT: Duration = Duration::from_secs(30);
 /// The least pause between two passes.
 pub(super) const PAUSE: Duration = Duration::from_secs(5);
 /// A pass costs two requests for each repository. This keeps the passes below GitHub's 5,000 requests an hour.
@@ -54,7 +56,8 @@ fn obstacle(why: impl Into<String>) -> Hindrance {
 /// When a repository keeps the step from ending. That is also recorded as the cut-over's problem.
 pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
     let section = core.ledger.read(|state| state.policies().get(&cutover.policy)?.repositories().cloned());
-    let mut bases: BTreeMap<String, Option<String>> = cutover.commits.keys().map(|name| (name.clone(), None)).collect();
+    let asked = if cutover.step == CutoverStep::MergeBack { cutover.live_pulls() } else { cutover.commits.clone() };
+    let mut bases: BTreeMap<String, Option<String>> = asked.keys().map(|name| (name.clone(), None)).collect();
     if cutover.step < CutoverStep::HandOver {
         bases.extend(section.iter().flat_map(|all| &all.include).map(|one| (one.name.clone(), one.branch.clone())));
     }
@@ -62,13 +65,14 @@ pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
     let access = forge_access(core, cutover);
     let ask = |(name, base): (String, Option<String>)| {
         let access = access.clone();
+        let pull = asked.get(&name);
         async move {
             let (forges, connection) = match access {
                 Ok(access) => access,
                 Err(problem) => return (name, Err(obstacle(problem.why))),
             };
             let visit = Visit { core, cutover, forges, repository: RepositoryRef { connection, name: name.clone() } };
-            let outcome = timeout(REPOSITORY_LIMIT, visit.settle(base.as_deref())).await;
+            let outcome = timeout(REPOSITORY_LIMIT, visit.settle(base.as_deref(), pull)).await;
             (name, outcome.unwrap_or_else(|_| Err(obstacle("its forge did not answer within ten minutes"))))
         }
     };
@@ -103,6 +107,32 @@ pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
     Err(Unsettled { problem, pause })
 }
 
+/// Whether a person has merged a pull request of an aborted cut-over since the last poll. The others become drafts again.
+///
+/// A forge that cannot be asked shows no merge, so that its outage does not keep the writers stopped.
+pub(super) async fn finds_merge(core: &Core, cutover: &Cutover) -> bool {
+    let unknown = |why: &str| {
+        tracing::warn!(cutover = cutover.number, why, "its writers go on without a check of a pull request");
+        false
+    };
+    let (forges, connection) = match forge_access(core, cutover) {
+        Ok(access) => access,
+        Err(problem) => return unknown(&problem.why),
+    };
+    let is_merged = |(name, approved): (String, ReviewedCommit)| {
+        let repository = RepositoryRef { connection: connection.clone(), name };
+        async move {
+            match forges.pull(&repository, &approved.branch, Some(true)).await {
+                Ok(found) => found.is_some_and(|found| found.pull.state == PullState::Merged),
+                Err(failure) => unknown(&failure.to_string()),
+            }
+        }
+    };
+    let answers = stream::iter(cutover.commits.clone()).map(is_merged).buffer_unordered(REPOSITORIES_AT_ONCE);
+    let any = timeout(LAST_CHECK_LIMIT, answers.any(std::future::ready)).await;
+    any.unwrap_or_else(|_| unknown("the forge did not answer in time"))
+}
+
 /// The policy's forge, if this node has its connection and that still lets the team name these repositories.
 fn forge_access<'a>(core: &'a Core, cutover: &Cutover) -> Result<(&'a dyn Forges, ConnectionName), Problem> {
     let missing = |why| Problem::new(Code::CutoverFailed, "the forge", why, "restore the connection");
@@ -124,8 +154,8 @@ struct Visit<'a> {
 }
 
 impl Visit<'_> {
-    async fn settle(&self, base: Option<&str>) -> Result<(), Hindrance> {
-        match (self.cutover.step, self.cutover.commits.get(&self.repository.name)) {
+    async fn settle(&self, base: Option<&str>, pull: Option<&ReviewedCommit>) -> Result<(), Hindrance> {
+        match (self.cutover.step, pull) {
             (CutoverStep::Merge, Some(approved)) => self.merge(approved).await,
             (CutoverStep::MergeBack, Some(approved)) => self.merge_back(approved).await,
             (_, approved) => self.check(base, approved).await,
@@ -155,11 +185,8 @@ impl Visit<'_> {
 
     async fn merge(&self, approved: &ReviewedCommit) -> Result<(), Hindrance> {
         let PullAction::Merge(number) = self.judge(approved).await? else { return Ok(()) };
-        // A table that was taken out of a failing hand-over has edits in these pull requests too.
-        let is_whole = self.core.ledger.read(|state| self.cutover.migrations(state).all(Migration::is_handed_over));
-        if !self.cutover.settings.merges || !is_whole {
-            return Err(obstacle(format!("{} waits for a person to merge it", approved.url)));
-        }
+        let heads = self.forges.heads(&self.repository, Some(&approved.base_branch), &approved.branch).await?;
+        self.core.ledger.read(|state| pulls::may_merge(state, self.cutover, &self.repository.name, &heads.base))?;
         self.require_same_turn()?;
         let answer = self.forges.merge(&self.repository, number, &approved.commit).await;
         // The answer can be lost, and a forge can accept a merge that it only queues.
@@ -173,8 +200,7 @@ impl Visit<'_> {
     async fn merge_back(&self, approved: &ReviewedCommit) -> Result<(), Hindrance> {
         // One that was never merged stays open, as a draft.
         let original = self.forges.pull(&self.repository, &approved.branch, Some(true)).await?;
-        let original = original.ok_or_else(|| obstacle(format!("{} was not found", approved.url)))?;
-        if original.pull.state != PullState::Merged {
+        if !pulls::needs_opposite(self.cutover, &self.repository.name, approved, original.as_ref())? {
             return Ok(());
         }
         let branch = pulls::opposite_branch(approved);

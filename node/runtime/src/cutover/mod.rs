@@ -79,8 +79,7 @@ pub(crate) async fn drive(core: Arc<Core>) {
                 Next::Go(to, _) if *to == cutover.step => !retries.contains_key(&cutover.number),
                 _ => true,
             };
-            open.filter(|cutover| core.ledger.is_leader() || core.is_steward(state, &cutover.policy))
-                .map(|cutover| (cutover, next(state, cutover, now)))
+            open.map(|cutover| (cutover, next(state, cutover, now)))
                 .filter(|(cutover, next)| core.drives(state, cutover, next))
                 .filter(is_due)
                 .map(|(cutover, next)| (cutover.clone(), next))
@@ -157,6 +156,9 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> (u64, Option
         }
         Next::Run(action, to) => {
             let run = async {
+                if cutover.may_have_unseen_merge() && forges::finds_merge(core, &cutover).await {
+                    return record(advanced(CutoverStep::MergeBack, None)).await;
+                }
                 let Err(mut problem) = run_command(core, &cutover, action, None).await else {
                     return record(advanced(*to, None)).await;
                 };

@@ -19,7 +19,7 @@ use super::{Inner, MemoryForge};
 /// A rate limit asks for this pause.
 pub const RETRY_AFTER: Duration = Duration::from_secs(25);
 /// An answer takes this long, so a node can die between an effect and its record.
-const LATENCY: Duration = Duration::from_millis(150);
+pub const LATENCY: Duration = Duration::from_millis(150);
 /// A late effect is applied this long after its call.
 const LATENESS: Duration = Duration::from_secs(3);
 

@@ -17,7 +17,7 @@ use skein_model::secret::Secret;
 use skein_node_cluster::env::Env;
 use tokio::time::Instant;
 
-pub use calls::{ForgeCall, ForgeFault, RETRY_AFTER};
+pub use calls::{ForgeCall, ForgeFault, LATENCY, RETRY_AFTER};
 use calls::{LateEffect, Weather};
 pub use history::{Event, Merger};
 use repository::Repository;

@@ -160,7 +160,8 @@ impl Repository {
     }
 
     pub(super) fn heads(&self, branch: &str) -> RepositoryHeads {
-        RepositoryHeads { base: self.head.clone(), branch: self.branches.get(branch).map(|one| one.head.clone()) }
+        let branch = self.branches.get(branch).map(|one| one.head.clone());
+        RepositoryHeads { base_branch: BASE.to_owned(), base: self.head.clone(), branch }
     }
 
     /// Whether a use names the new table in the merge of the base branch and `branch`.
@@ -238,7 +239,13 @@ impl Repository {
         let pull = self.pulls.iter().rfind(|pull| pull.branch == branch)?;
         let is_blocked = self.has_failing_checks && pull.state == PullState::Open;
         let obstacle = is_blocked.then(|| "the check `build` has failed".to_owned());
-        Some(PullStatus { pull: self.link(pull), number: pull.number, head: pull.head.clone(), obstacle })
+        Some(PullStatus {
+            pull: self.link(pull),
+            number: pull.number,
+            base_branch: BASE.to_owned(),
+            head: pull.head.clone(),
+            obstacle,
+        })
     }
 
     pub(super) fn merge(&mut self, number: u64, commit: &str) -> Result<(), ForgeFailure> {

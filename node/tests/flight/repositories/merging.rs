@@ -84,6 +84,52 @@ fn checks_that_fail_after_the_hand_over_delay_the_merge() {
 }
 
 #[test]
+fn a_commit_to_the_base_branch_after_the_hand_over_leaves_the_merge_to_people() {
+    simulate(async {
+        let shop = half_merged().await;
+        shop.forge.commit(REPORTS, &[]);
+        shop.forge.heal();
+        sleep(A_WHILE).await;
+        assert_eq!(shop.pull_states(REPORTS), [Open]);
+        assert_names(&shop.inbox().await, &[REPORTS, "not scanned"]);
+        assert!(shop.forge.merge_by_hand(REPORTS));
+        shop.finish(1).await;
+    });
+}
+
+#[test]
+fn an_abort_after_a_merge_that_no_poll_has_seen_waits_for_the_opposite_pull_request() {
+    simulate(async {
+        let shop = Shop::approved().await;
+        shop.skip_to(2);
+        shop.reach(1, CutoverStep::Quiet).await;
+        assert!(shop.forge.merge_by_hand(ETL));
+        shop.site.post("/v1/cutovers/1/decision", r#"{"decision": "abort"}"#).await;
+        sleep(A_WHILE).await;
+        assert_eq!(shop.pull_states(ETL), [Merged, Open]);
+        assert_eq!(shop.forge.writer_actions(), ["stop"]);
+        assert_names(&shop.inbox().await, &[ETL]);
+        assert!(shop.forge.merge_by_hand(ETL));
+        shop.reach(1, CutoverStep::Aborted).await;
+        assert_eq!(shop.forge.writer_actions(), ["stop", "resume"]);
+        assert_eq!(shop.forge.unmoved_jobs(ETL), ["load.sql"; 2]);
+    });
+}
+
+#[test]
+fn an_outage_does_not_keep_the_writers_of_an_aborted_cutover_stopped() {
+    simulate(async {
+        let shop = Shop::approved().await;
+        shop.skip_to(2);
+        shop.reach(1, CutoverStep::Quiet).await;
+        shop.forge.set_down(true);
+        shop.site.post("/v1/cutovers/1/decision", r#"{"decision": "abort"}"#).await;
+        shop.reach(1, CutoverStep::Aborted).await;
+        assert_eq!(shop.forge.writer_actions(), ["stop", "resume"]);
+    });
+}
+
+#[test]
 fn people_merge_unless_the_policy_lets_skein() {
     simulate(async {
         let shop = Shop::start("stop: command, slot: { at: \"02:00\", length: 1h }").await;

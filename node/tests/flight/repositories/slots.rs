@@ -1,12 +1,16 @@
 //! Approvals and time slots: everything that is checked before the hand-over.
 
+use std::time::Duration;
+
 use axum::http::{Method, StatusCode};
+use serde_json::json;
 use skein_ledger::cutover::CutoverStep;
-use skein_testing::forge::{Event, ForgeCall, Job};
+use skein_testing::forge::{self, Event, ForgeCall, Job, LATENCY};
 use tokio::time::sleep;
 
 use super::{A_WHILE, assert_names};
-use crate::support::forge::{ETL, REPORTS, Shop, UNATTENDED, decision};
+use crate::support::company::Company;
+use crate::support::forge::{ETL, REPORTS, Shop, UNATTENDED, decision, policy_with};
 use crate::support::site::{simulate, table};
 
 type Trouble = fn(&Shop);
@@ -156,6 +160,63 @@ fn without_a_command_a_person_confirms_the_stop_in_the_slot() {
         shop.site.post(DECISION, decision("confirm", &shop.cutover(1).await)).await;
         shop.finish(1).await;
         assert_eq!(shop.forge.writer_actions(), ["stop"]);
+    });
+}
+
+#[test]
+fn a_scan_that_is_recorded_during_a_confirmation_can_refuse_it() {
+    simulate(async {
+        let shop = Shop::start("merge: true, slot: { at: \"02:00\", length: 1h }").await;
+        shop.approve(1).await;
+        shop.skip_to(2);
+        shop.until("it asks for the stop", async || shop.cutover(1).await["waitsFor"] == "confirm").await;
+        let confirmation = decision("confirm", &shop.cutover(1).await);
+        let scans = shop.count(ForgeCall::Prepare);
+        // The doubt needs no edit, so the pull request keeps its head and its approval.
+        shop.forge.commit(REPORTS, &[Job::writing("daily.sql", &[table("c")]).with_doubt()]);
+        while shop.count(ForgeCall::Prepare) == scans {
+            sleep(Duration::from_millis(1)).await;
+        }
+        sleep(LATENCY - Duration::from_millis(2)).await;
+        let (status, text) = shop.site.call(Method::POST, DECISION, confirmation).await;
+        assert_eq!(status, StatusCode::CONFLICT, "{text}");
+        assert_names(&text, &["daily.sql"]);
+    });
+}
+
+#[test]
+fn another_node_asks_the_forge_if_the_leader_lacks_its_connection() {
+    simulate(async {
+        let company = Company::with(2, |number, config| {
+            if number == 1 {
+                config.connections.insert("git".into(), forge::connection());
+                config.connection_rules.insert("git".into(), forge::access());
+            }
+        })
+        .await;
+        company.world.add_partitioned(&table("a"), &[vec![1]], 2);
+        company.forge.commit(ETL, &[Job::writing("load.sql", &[table("a")])]);
+        let site = &company.sites[1];
+        site.apply(&policy_with(&[ETL], "stop: confirm")).await;
+        site.until_committed().await;
+        sleep(A_WHILE).await;
+        site.post("/v1/cutovers", json!({ "migrations": [site.id("a")] }).to_string()).await;
+        site.until("the forge was asked", |state| state.cutovers()[&1].step == CutoverStep::Stop).await;
+        assert!(!site.node.ledger().is_leader());
+    });
+}
+
+#[test]
+fn a_moved_slot_needs_a_new_cutover_with_a_new_approval() {
+    simulate(async {
+        let shop = Shop::approved().await;
+        shop.apply(&UNATTENDED.replace("02:00", "05:00")).await;
+        shop.reach(1, CutoverStep::Aborted).await;
+        shop.skip_to(5);
+        sleep(A_WHILE).await;
+        shop.assert_untouched();
+        shop.approve(2).await;
+        shop.finish(2).await;
     });
 }
 

@@ -13,6 +13,7 @@ use skein_node_cluster::pki::{self, JoinToken};
 use skein_node_config::{Config, FleetConfig};
 use skein_node_runtime::fleet::PEERS_FILE;
 use skein_rpc::peer::{JoinRequest, Joined, Signed};
+use skein_testing::forge::MemoryForge;
 use skein_testing::memory::{MemoryFabric, MemoryHost, MemoryLog};
 use skein_testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
 use skein_wire::Kind;
@@ -28,6 +29,8 @@ const SESSION_MILLIS: u64 = 2_000;
 pub(crate) struct Company {
     pub(crate) world: World,
     pub(crate) fabric: MemoryFabric,
+    /// The forge of the nodes whose configuration has a connection to one.
+    pub(crate) forge: MemoryForge,
     /// `fleet.voters` of the nodes that join next.
     pub(crate) voters: usize,
     pub(crate) hosts: Vec<MemoryHost>,
@@ -70,6 +73,7 @@ impl Company {
         let mut company = Self {
             world: World::new(1),
             fabric: MemoryFabric::new(1),
+            forge: MemoryForge::default(),
             voters: many,
             hosts: Vec::new(),
             sites: Vec::new(),
@@ -114,7 +118,7 @@ impl Company {
             .map_or(DAWN, |site| site.clock.wall_millis() - self.skipped_millis.load(Ordering::Relaxed));
         let clock =
             SkippingClock { running: VirtualClock::starting_at(wall), skipped_millis: self.skipped_millis.clone() };
-        let env = Env { clock: Arc::new(clock), ..host.env(plane) };
+        let env = Env { clock: Arc::new(clock), forges: Some(Arc::new(self.forge.clone())), ..host.env(plane) };
         match self.sites.first() {
             None => drop(founding::found(&env, 60 * 60 * 1000).unwrap()),
             Some(founder) => {

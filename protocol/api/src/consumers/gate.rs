@@ -115,7 +115,7 @@ impl JudgedScan {
     /// The scanned commit is a merge with the base branch, so it changes with commits that leave the pull request as it is.
     fn of_followed(scanned: &ScannedRepository, pull: Option<&ReviewedCommit>) -> Self {
         let mut scan = Self { is_followed: true, ..Self::of(scanned, None) };
-        if let Some(ReviewedCommit { branch, commit, url }) = pull {
+        if let Some(ReviewedCommit { branch, commit, url, .. }) = pull {
             scan.id.clone_from(commit);
             scan.summary = format!("{} at commit {} of {branch} ({url})", scan.repository, short(commit));
         }

@@ -92,6 +92,8 @@ pub struct PullStatus {
     pub pull: PullRequest,
     /// Its number in its repository.
     pub number: u64,
+    /// The branch into which it is merged.
+    pub base_branch: String,
     /// The id of its head commit.
     pub head: String,
     /// Why the forge's checks, reviews or conflicts forbid a merge now.

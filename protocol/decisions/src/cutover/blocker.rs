@@ -115,12 +115,10 @@ impl Blocker {
         if cutover.step > CutoverStep::Stop || cutover.stopped_at.is_some() || slot::is_open(state, cutover, now) {
             return None;
         }
-        let next_slot = slot::present_or_next(state, cutover, now);
-        let problem = match &next_slot {
-            Some(next) => refusal(format!("its slot begins at {}", shown::time(next.start)), "wait for the slot"),
-            None => refusal("its policy no longer has a slot", "restore cutover.slot, or end it with --abort"),
-        };
-        Some(Self { kind: BlockerKind::Wait, problem, is_routine: next_slot.is_some() })
+        // A cut-over whose policy has dropped the slot is aborted.
+        let next = slot::present_or_next(state, cutover, now)?;
+        let problem = refusal(format!("its slot begins at {}", shown::time(next.start)), "wait for the slot");
+        Some(Self { kind: BlockerKind::Wait, problem, is_routine: true })
     }
 
     /// The decision that people are asked for. Nobody is asked to stop writers for a cut-over that has a blocker.

@@ -154,6 +154,14 @@ fn behind(table: &Migration) -> u32 {
     table.following.as_ref().map_or(0, |following| following.lag.behind)
 }
 
+/// A cut-over with repositories or a slot can wait for days, and its approvals hold only for the terms of its request.
+fn has_outdated_terms(state: &State, cutover: &Cutover) -> bool {
+    let Some(record) = state.policies().get(&cutover.policy) else { return false };
+    let settings = &cutover.settings;
+    let is_bound = settings.has_slot || settings.merges || record.slot().is_some() || record.repositories().is_some();
+    is_bound && !record.cutover_terms().is_some_and(|terms| settings.has_terms_of(&terms))
+}
+
 /// Why a cut-over that has handed nothing over must be given up. One that has not begun waits, unless it has lost a table.
 fn reason_to_abort(state: &State, cutover: &Cutover, blocker: Option<&Blocker>, now: u64) -> Option<String> {
     let mut tables = cutover.migrations(state);
@@ -167,6 +175,9 @@ fn reason_to_abort(state: &State, cutover: &Cutover, blocker: Option<&Blocker>, 
     };
     if let Some(blocker) = blocker.filter(is_fatal) {
         return Some(blocker.cause());
+    }
+    if cutover.stopped_at.is_none() && has_outdated_terms(state, cutover) {
+        return Some("the policy's approval, cutover.merge or cutover.slot has changed since its request".to_owned());
     }
     // The command may have stopped some writers, so they are started again.
     if cutover.step == CutoverStep::Stop && cutover.settings.has_command && !slot::is_open(state, cutover, now) {

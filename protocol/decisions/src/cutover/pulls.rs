@@ -2,7 +2,9 @@
 
 use skein_ledger::consumers::{MAX_TEXT_CHARS, NAMED_PLACES, PullState};
 use skein_ledger::cutover::{Cutover, CutoverStep};
+use skein_ledger::policies::PolicyRecord;
 use skein_ledger::repositories::ReviewedCommit;
+use skein_ledger::{Migration, State};
 use skein_model::note::NameList;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
@@ -49,7 +51,11 @@ pub fn judge(
     let url = &approved.url;
     let Some(found) = found else { return Err(PullFinding::Obstacle(format!("{url} was not found"))) };
     let is_approved = found.head == approved.commit;
+    let has_other_base = found.base_branch != approved.base_branch;
+    let other_base = || format!("{url} has the target branch {}, not {}", found.base_branch, approved.base_branch);
     match (found.pull.state, &found.obstacle) {
+        (PullState::Merged, _) if has_other_base => Err(PullFinding::Unapproved(other_base())),
+        (PullState::Open, _) if has_other_base => Err(PullFinding::Obstacle(other_base())),
         (PullState::Merged, _) if is_approved => Ok(PullAction::Nothing),
         (PullState::Merged, _) => {
             Err(PullFinding::Unapproved(format!("{url} was merged with a commit that is not approved")))
@@ -65,6 +71,53 @@ pub fn judge(
         (PullState::Open, Some(why)) => Err(PullFinding::Obstacle(format!("{url} cannot be merged: {why}"))),
         (PullState::Open, None) => Ok(PullAction::Merge(found.number)),
     }
+}
+
+/// Decides whether Skein itself merges a pull request that [`judge`] allows. `base` is the present head of its base branch.
+///
+/// # Errors
+/// When the merge is left to a person.
+pub fn may_merge(state: &State, cutover: &Cutover, repository: &str, base: &str) -> Result<(), PullFinding> {
+    let url = cutover.commits.get(repository).map_or(repository, |approved| &approved.url);
+    // Nothing is scanned from the hand-over on.
+    let reading = state.followed(&cutover.policy, repository).and_then(|followed| followed.reading.as_ref());
+    if reading.is_none_or(|reading| reading.heads.base != base) {
+        let why = format!("the base branch of {url} has a commit that is not scanned, so a person must merge it");
+        return Err(PullFinding::Obstacle(why));
+    }
+    let in_force = state.policies().get(&cutover.policy).and_then(PolicyRecord::cutover_terms);
+    let is_allowed = cutover.settings.merges && in_force.is_some_and(|terms| terms.merges);
+    // A table that was taken out of a failing hand-over has edits in these pull requests too.
+    if is_allowed && cutover.migrations(state).all(Migration::is_handed_over) {
+        Ok(())
+    } else {
+        Err(PullFinding::Obstacle(format!("{url} waits for a person to merge it")))
+    }
+}
+
+/// Whether one of a cut-over's [live pull requests](Cutover::live_pulls) needs an opposite before the writers go back. `found` is
+/// the newest one of its branch.
+///
+/// # Errors
+/// When new code may be live that an opposite pull request would not remove.
+pub fn needs_opposite(
+    cutover: &Cutover,
+    repository: &str,
+    live: &ReviewedCommit,
+    found: Option<&PullStatus>,
+) -> Result<bool, PullFinding> {
+    let Some(found) = found else { return Err(PullFinding::Obstacle(format!("{} was not found", live.url))) };
+    if let Some(earlier) = cutover.early_merges.get(repository).filter(|earlier| earlier.url != found.pull.url) {
+        let why = format!("{} was merged too, so a person must restore the old code", earlier.url);
+        return Err(PullFinding::Obstacle(why));
+    }
+    let is_merged = found.pull.state == PullState::Merged && found.base_branch == live.base_branch;
+    if cutover.is_code_confirmed && !is_merged {
+        let why =
+            format!("the code of {} was put in place without it, so a person must restore the old code", live.url);
+        return Err(PullFinding::Obstacle(why));
+    }
+    Ok(is_merged)
 }
 
 /// The branch of the opposite pull request.

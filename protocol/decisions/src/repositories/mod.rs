@@ -143,11 +143,14 @@ pub fn unread_repository(state: &State, policy: &PolicyName) -> Option<Problem> 
     Some(Problem::new(Code::WrongPhase, "the code of the jobs", why, "wait until the fleet has scanned it"))
 }
 
-/// The name of Skein's branch. Each cut-over that has handed over is followed by a new one: `skein/shop`, `skein/shop_2`, and so
-/// on. No policy's name has an underscore, so two policies never share a branch.
+/// The name of Skein's branch. Each cut-over that has handed over or rolled code back is followed by a new one: `skein/shop`,
+/// `skein/shop_2`, and so on. No policy's name has an underscore, so two policies never share a branch.
 #[must_use]
 pub fn branch_of(state: &State, policy: &PolicyName) -> String {
-    match cutovers_of(state, policy).filter(|cutover| cutover.began.contains_key(&CutoverStep::Done)).count() {
+    let has_used_its_branch = |cutover: &&Cutover| {
+        cutover.began.contains_key(&CutoverStep::Done) || cutover.began.contains_key(&CutoverStep::MergeBack)
+    };
+    match cutovers_of(state, policy).filter(has_used_its_branch).count() {
         0 => format!("skein/{policy}"),
         done => format!("skein/{policy}_{}", done + 1),
     }

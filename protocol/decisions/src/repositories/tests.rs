@@ -28,7 +28,7 @@ fn policy() -> PolicyName {
 }
 
 fn heads(base: &str) -> RepositoryHeads {
-    RepositoryHeads { base: base.to_owned(), branch: Some("edits".to_owned()) }
+    RepositoryHeads { base_branch: "main".to_owned(), base: base.to_owned(), branch: Some("edits".to_owned()) }
 }
 
 fn scan_of(remote: &str) -> RepositoryScan {

@@ -9,10 +9,11 @@ use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, NodeId, TableName};
 use skein_model::problem::{Code, Problem};
-use skein_policy::{Approval, Approver, KeyChange, Repositories, Slot, Witness};
+use skein_policy::{Approval, Approver, CutoverRules, KeyChange, Repositories, Slot, Witness};
 
 use self::versions::PolicyVersion;
 use super::access::Approval as GivenApproval;
+use super::cutover::CutoverSettings;
 use super::definitions::Shared;
 use super::migration::Migration;
 use super::parts::AppliedPolicy;
@@ -29,6 +30,13 @@ struct Document {
 struct Spec {
     approval: Approval,
     validate: Validation,
+    cutover: Option<Merging>,
+}
+
+#[derive(Deserialize)]
+struct Merging {
+    #[serde(default)]
+    merge: bool,
 }
 
 #[derive(Default, Deserialize)]
@@ -149,6 +157,15 @@ impl PolicyRecord {
     /// The cut-over's slot in the version in force.
     pub fn slot(&self) -> Option<&Slot> {
         self.cached.slot.get_or_init(|| skein_policy::slot_of_document(&self.policy.document)).as_ref()
+    }
+
+    /// Settings with the [terms](CutoverSettings::has_terms_of) of the version in force. `None` if that cannot be read.
+    #[must_use]
+    pub fn cutover_terms(&self) -> Option<CutoverSettings> {
+        let spec = spec_of(&self.policy).ok()?;
+        let merge = spec.cutover.is_some_and(|rules| rules.merge);
+        let rules = CutoverRules { merge, slot: self.slot().cloned(), ..CutoverRules::default() };
+        Some(CutoverSettings::of(&rules, spec.approval))
     }
 
     /// The version that waits for its approval.

@@ -91,12 +91,13 @@ impl State {
     /// The same for the version under which a migration is planned.
     pub(crate) fn is_author_of_plan(&self, migration: &Migration, actor: &str) -> bool {
         self.record_of(migration).is_some_and(|record| {
-            if migration.is_proposed {
-                self.is_author(record, actor)
-            } else {
-                self.is_among(&record.authors, record.submitter(), actor)
-            }
+            if migration.is_proposed { self.is_author(record, actor) } else { self.is_author_in_force(record, actor) }
         })
+    }
+
+    /// The same for the version in force.
+    pub(crate) fn is_author_in_force(&self, record: &PolicyRecord, actor: &str) -> bool {
+        self.is_among(&record.authors, record.submitter(), actor)
     }
 
     fn is_among(&self, authors: &[String], submitter: &str, actor: &str) -> bool {

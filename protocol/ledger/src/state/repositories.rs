@@ -34,13 +34,13 @@ impl State {
     /// The head of each open pull request, by repository.
     #[must_use]
     pub fn reviewed_commits(&self, policy: &PolicyName) -> BTreeMap<String, ReviewedCommit> {
-        let reviewed = self.all_followed(policy).filter_map(|(name, record)| {
-            let reading = record.reading.as_ref()?;
-            let pull = reading.pull.as_ref().filter(|pull| pull.state == PullState::Open)?;
-            let commit = reading.heads.branch.clone()?;
-            Some((name.clone(), ReviewedCommit { branch: reading.branch.clone(), commit, url: pull.url.clone() }))
-        });
-        reviewed.collect()
+        let mut open = self.pulls_in(policy, PullState::Open);
+        open.retain(|_, pull| !pull.commit.is_empty());
+        open
+    }
+
+    pub(crate) fn pulls_in(&self, policy: &PolicyName, state: PullState) -> BTreeMap<String, ReviewedCommit> {
+        self.all_followed(policy).filter_map(|(name, record)| Some((name.clone(), record.pull_in(state)?))).collect()
     }
 
     /// The recorded scans that the fleet has made itself, each with its repository's name and record.

@@ -98,7 +98,13 @@ impl Forge {
                 obstacle = request.err().map(|obstacle| self.explain(&pull, obstacle)).transpose()?;
             }
         }
-        Ok(Some(PullStatus { pull: pull.request, number: pull.number, head: pull.head, obstacle }))
+        Ok(Some(PullStatus {
+            pull: pull.request,
+            number: pull.number,
+            base_branch: pull.base,
+            head: pull.head,
+            obstacle,
+        }))
     }
 
     /// Merges a pull request if its head is `commit` and nothing is in the way. The forge compares the head again as it merges.

@@ -89,7 +89,7 @@ impl Forge {
         let head = |name: &str| heads.get(name).map(|id| (*id).to_owned());
         let of_base = head(base)
             .with_context(|| format!("{url} has no branch {}\nnext: name a branch that exists", self.quote(base)))?;
-        Ok((base.to_owned(), RepositoryHeads { base: of_base, branch: head(branch) }))
+        Ok((base.to_owned(), RepositoryHeads { base_branch: base.to_owned(), base: of_base, branch: head(branch) }))
     }
 }
 

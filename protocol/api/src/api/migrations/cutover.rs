@@ -238,7 +238,7 @@ impl CutoverView {
         };
         let pull_requests = PullView::all(state, cutover);
         let slot = SlotView::of(state, cutover, now);
-        let is_given_up = matches!(step, S::Resume | S::Aborted);
+        let is_given_up = matches!(step, S::Resume | S::Aborted) || cutover.abort_reason.is_some();
         let is_shown = |one: &S| match one {
             _ if is_given_up => cutover.began.contains_key(one),
             S::Approval => settings.approvals > 0,
@@ -292,7 +292,9 @@ impl CutoverView {
                 "its tables are cut over; the writers must stay stopped until the pull requests are merged".to_owned()
             }
             (_, S::MergeBack) => {
-                "its tables are back; the writers must stay stopped until the opposite pull requests are merged".to_owned()
+                let given_up = cutover.abort_reason.as_ref().map(|reason| format!("given up ({})", reason.why));
+                let cause = given_up.as_deref().unwrap_or("its tables are back");
+                format!("{cause}; the writers must stay stopped until the opposite pull requests are merged")
             }
             (_, S::Approval) => "begins as soon as its tables are idle".to_owned(),
             (_, S::Done) => format!("done at {}", shown::time(cutover.since())),

@@ -8,18 +8,51 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use itertools::Itertools;
-use skein_ledger::consumers::{NAMED_PLACES, ScannedRepository, VIEWS_REPOSITORY};
+use skein_ledger::consumers::{ConsumerState, NAMED_PLACES, ScannedRepository, VIEWS_REPOSITORY};
 use skein_ledger::{Migration, State};
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::note::NameList;
 use skein_model::problem::{Code, Problem};
+
+use crate::repositories::ScanInputs;
 
 /// The refusal of a cut-over of `tables` that would leave some tables of a group behind.
 ///
 /// Only the fleet's own pull requests move whole jobs. Without `repositories`, people choose which edits they merge.
 #[must_use]
 pub fn split_group(state: &State, policy: &PolicyName, tables: &[MigrationId]) -> Option<Problem> {
-    splits(state, policy, tables).first().map(GroupSplit::problem)
+    splits(state, policy, tables).first().map(GroupSplit::problem).or_else(|| split_pull(state, policy))
+}
+
+/// A pull request is merged as a whole, so all tables that it moves are one group.
+///
+/// An open cut-over narrows Skein's edits to its own tables, but Skein cannot take edits out of a branch to which people have
+/// committed. Only a scan of the narrowed inputs shows that, so edits that can still be taken out refuse no request.
+fn split_pull(state: &State, policy: &PolicyName) -> Option<Problem> {
+    let record = state.policies().get(policy).filter(|record| record.repositories().is_some())?;
+    let inputs = ScanInputs::of(state, record);
+    let waiting = state.all_migrations_of(record).filter(|table| awaits_cutover(state, table));
+    let staying: BTreeSet<&TableName> =
+        waiting.flat_map(Migration::datasets).filter(|name| !inputs.moving.contains(name)).collect();
+    if staying.is_empty() {
+        return None;
+    }
+    let open = state.reviewed_commits(policy);
+    for (repository, scan, followed) in state.followed_scans(policy) {
+        if !open.contains_key(repository) || !inputs.is_current(Some(followed)) {
+            continue;
+        }
+        let mut moved = scan.consumers.iter().filter(|one| one.state == ConsumerState::Moved);
+        if let Some(one) = moved.find(|one| staying.contains(&one.table)) {
+            let why = format!(
+                "with its pull request, {repository}: {} uses the new table of {}, which stays behind",
+                one.file, one.table
+            );
+            let next = "take that edit out of the branch. Or end the cut-over with --abort, and request one that has this table too";
+            return Some(Problem::new(Code::WrongPhase, "the cut-over", why, next));
+        }
+    }
+    None
 }
 
 /// Those of `tables` whose group has a table outside them. The others can be cut over without them.

@@ -12,6 +12,7 @@ use skein_wire::Format;
 use super::{Applied, Stamp, allowed, rounds, tasks, wrong_phase};
 use crate::access::forbidden;
 use crate::access::tables::is_same_person;
+use crate::consumers::PullState;
 use crate::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use crate::entry::{Answer, AppliedPolicy};
 use crate::migration::history::{HistoryEvent, with_reason};
@@ -83,7 +84,7 @@ impl Cutover {
     ///
     /// # Errors
     /// `WRONG_PHASE` or `FORBIDDEN`.
-    pub fn allows(&self, decision: CutoverDecision, actor: &str) -> Result<(), Problem> {
+    pub fn allows(&self, state: &State, decision: CutoverDecision, actor: &str) -> Result<(), Problem> {
         use CutoverStep as S;
         let what = format!("cut-over {}", self.number);
         let fits = match decision {
@@ -101,7 +102,7 @@ impl Cutover {
             let why = format!("it is at the step `{}`, which does not wait for this", self.step.name());
             return Err(Problem::new(Code::WrongPhase, what, why, "`skein cutovers` shows what it waits for"));
         }
-        self.needs_another(decision, actor, is_same_person)
+        if decision == CutoverDecision::Approve { self.needs_another(state, actor) } else { Ok(()) }
     }
 
     fn forget_approvals(&mut self) {
@@ -109,19 +110,20 @@ impl Cutover {
         self.commits.clear();
     }
 
-    /// Refuses an approval by a person who has requested or approved the cut-over.
-    fn needs_another(
-        &self,
-        decision: CutoverDecision,
-        actor: &str,
-        is_same: impl Fn(&str, &str) -> bool,
-    ) -> Result<(), Problem> {
-        let mut barred = self.approved_by.iter().chain(self.settings.not_by_requester.then_some(&self.requested_by));
-        if decision == CutoverDecision::Approve && barred.any(|name| is_same(name, actor)) {
-            let why = format!("{actor} has requested or approved it already, and the policy wants somebody else");
-            return Err(forbidden(&format!("cut-over {}", self.number), why, "let another approver look at it"));
-        }
-        Ok(())
+    /// Refuses an approval by a person who has requested or approved the cut-over. All authors of a policy with a slot have
+    /// requested it.
+    fn needs_another(&self, state: &State, actor: &str) -> Result<(), Problem> {
+        let wants_another = self.settings.not_by_requester;
+        let mut barred = self.approved_by.iter().chain(wants_another.then_some(&self.requested_by));
+        let is_author = || state.policies.get(&self.policy).is_some_and(|one| state.is_author_in_force(one, actor));
+        let why = if barred.any(|name| is_same_person(name, actor) || state.access.share_account(name, actor)) {
+            format!("{actor} has requested or approved it already, and the policy wants somebody else")
+        } else if wants_another && self.settings.has_slot && is_author() {
+            format!("{actor} is an author of the policy that schedules it, and the policy wants somebody else")
+        } else {
+            return Ok(());
+        };
+        Err(forbidden(&format!("cut-over {}", self.number), why, "let another approver look at it"))
     }
 }
 
@@ -185,8 +187,7 @@ pub(super) fn decided(
     reason: &str,
 ) -> Applied {
     let mut cutover = named(state, number, tables)?;
-    cutover.allows(decision, stamp.actor)?;
-    cutover.needs_another(decision, stamp.actor, |one, other| state.access.share_account(one, other))?;
+    cutover.allows(state, decision, stamp.actor)?;
     if decision != CutoverDecision::Abort
         && let Some(problem) = tables.iter().find_map(|id| state.version_awaited_by(&cutover, *id))
     {
@@ -200,6 +201,7 @@ pub(super) fn decided(
                 let next = "let the writers go on with the old tables, and have it approved again";
                 return Err(Problem::new(Code::PlanChanged, format!("cut-over {number}"), why, next));
             }
+            cutover.is_code_confirmed |= cutover.step == CutoverStep::Merge;
         }
         CutoverDecision::Abort => cutover.is_declined = cutover.settings.has_slot,
     }
@@ -225,6 +227,9 @@ pub(super) fn decided(
     tables.iter().for_each(|id| state.tell(*id, stamp, event.clone()));
     let Some(to) = to else {
         cutover.approved_by.push(stamp.actor.to_owned());
+        if cutover.waits_for().is_none() {
+            cutover.problem = None;
+        }
         state.cutovers.insert(number, cutover);
         return Ok(Answer::Applied);
     };
@@ -278,6 +283,7 @@ pub(super) fn advanced(
         (S::Stop, S::Stop | S::LastRound) | (S::Switch, S::Switch) | (S::Resume, S::Resume) => {
             cutover.settings.has_command
         }
+        (S::Resume, S::MergeBack) => cutover.may_have_unseen_merge(),
         (S::Revert, _) => cutover.after_revert(state) == Some(to),
         (S::SwitchBack, S::SwitchBack | S::Done)
         | (S::Quiet, S::LastRound)
@@ -332,17 +338,27 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
         // It needs no approval, but its writers must still wait for the pull requests.
         cutover.commits = state.reviewed_commits(&cutover.policy);
     }
+    if to == S::Stop {
+        // Every reading is current here, also one from before the request.
+        for (repository, merged) in state.pulls_in(&cutover.policy, PullState::Merged) {
+            cutover.early_merges.entry(repository).or_insert(merged);
+        }
+    }
     let is_first = cutover.began.insert(to, stamp.at_millis).is_none();
-    let gives_up = from < S::HandOver && matches!(to, S::Resume | S::Aborted);
+    let gives_up = from < S::HandOver && matches!(to, S::MergeBack | S::Resume | S::Aborted);
     // A note on a late writer stays until the proof holds, and the reason for giving up stays for good.
-    let keeps = matches!(to, S::Quiet | S::Proof | S::Aborted);
-    cutover.problem = problem.or(cutover.problem.filter(|_| keeps));
+    let keeps = matches!(to, S::Quiet | S::Proof | S::Aborted) || from == S::Resume;
+    cutover.problem = problem.or(cutover.abort_reason.take()).or(cutover.problem.filter(|_| keeps));
     if to == S::LastRound || to == S::Stop && cutover.settings.has_command {
         cutover.stopped_at.get_or_insert(stamp.at_millis);
     }
     (cutover.step, cutover.turn, cutover.rounds) = (to, cutover.turn + 1, cutover.rounds_now(state));
     let because = cutover.problem.as_ref().filter(|_| gives_up || to == S::Approval).map_or("", |problem| &problem.why);
     let event = HistoryEvent::CutoverStepBegan { number, step: to, why: because.to_owned() };
+    if to == S::MergeBack {
+        // It says to let the writers go on, which they must not yet.
+        cutover.abort_reason = cutover.problem.take();
+    }
     // A confirmation is recorded after a sync, which has listed the sources with their writers stopped.
     let is_synced = stamp.format >= Format::SINGLE_LAST_ROUND && from == S::Stop && !cutover.settings.has_command;
     let parts = cutover.migrations(state).filter(|table| table.is_published() && cutover.is_last_of(table));

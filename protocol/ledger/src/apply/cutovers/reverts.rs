@@ -52,7 +52,8 @@ impl State {
             table.task() == Some(&Task::Revert) || table.revert_order().is_some() && table.handover().is_none()
         };
         let left = self.left_by_revert(named);
-        let has_commits = |table: &Migration| self.cutover_of(table).is_some_and(|cutover| !cutover.commits.is_empty());
+        let has_commits =
+            |table: &Migration| self.cutover_of(table).is_some_and(|cutover| !cutover.live_pulls().is_empty());
         if let Some(table) = left.iter().find(|table| has_commits(table)) {
             let why = "the same pull requests move the jobs of all tables of its cut-over, so it cannot stay cut over";
             let next = "revert all of them, as with --policy. That is possible only until one is retired";
@@ -106,7 +107,7 @@ impl Cutover {
             let has_writers = tables.any(|table| self.is_last_of(table) && table.is_back());
             return Some(if !has_writers {
                 CutoverStep::Done
-            } else if self.commits.is_empty() {
+            } else if self.live_pulls().is_empty() {
                 self.after_merges()
             } else {
                 CutoverStep::MergeBack

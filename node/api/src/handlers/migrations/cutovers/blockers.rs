@@ -5,12 +5,14 @@ use std::time::Duration;
 use skein_decisions::cutover::blocker::{Blocker, BlockerKind};
 use skein_decisions::cutover::groups::split_tables;
 use skein_ledger::State;
-use skein_ledger::cutover::{Cutover, CutoverStep};
+use skein_ledger::cutover::Cutover;
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
 use skein_node_runtime::cutover::{forges, sync_tables};
-use skein_protocol::api::CutoverView;
+use skein_protocol::api::{CutoverDecisionRequest, CutoverView};
+
+use super::{ApiError, check_code};
 
 /// The caller waits for the sync. A longer one goes on, and the cut-over's driver judges its result.
 const SYNC_LIMIT: Duration = Duration::from_secs(30);
@@ -49,26 +51,31 @@ pub(super) fn skip_blocked(state: &State, preview: &mut CutoverView) {
     }
 }
 
-/// Syncs the tables of a cut-over whose writers are said to be stopped. It also asks the forges. Other confirmations need no check.
-pub(super) async fn check_confirmation(core: &Core, cutover: &Cutover) -> Result<(), Problem> {
-    if cutover.step != CutoverStep::Stop {
-        return Ok(());
-    }
+/// Syncs the tables of a cut-over whose writers are said to be stopped, and asks the forges. Returns the reason for the history.
+pub(super) async fn check_confirmation(
+    core: &Core,
+    cutover: &Cutover,
+    asked: &CutoverDecisionRequest,
+) -> Result<String, ApiError> {
     sync_tables(core, &cutover.tables, SYNC_LIMIT).await?;
-    check_blocker(core, cutover)?;
+    judge_stop(core, cutover, asked)?;
     if let Err(unsettled) = forges::settle(core, cutover).await {
         let next = "remove the cause, and confirm again; or let the writers go on with the old tables";
-        return Err(Problem::new(Code::WrongPhase, unsettled.problem.what, unsettled.problem.why, next));
+        return Err(Problem::new(Code::WrongPhase, unsettled.problem.what, unsettled.problem.why, next).into());
     }
-    // The slot may have ended while the forges were asked.
-    check_blocker(core, cutover)
+    // The slot may have ended, or a new scan may have been recorded, while the forges were asked.
+    judge_stop(core, cutover, asked)
 }
 
-fn check_blocker(core: &Core, cutover: &Cutover) -> Result<(), Problem> {
+/// Judges the blocker and the code in one read of the ledger, so that no scan falls between them.
+fn judge_stop(core: &Core, cutover: &Cutover, asked: &CutoverDecisionRequest) -> Result<String, ApiError> {
     let now = core.now();
-    let blocker = core.ledger.read(|state| Blocker::of_cutover(state, cutover, now));
-    // The confirmation has judged the code already, together with its own commits and `ignoreWriters`.
-    let Some(blocker) = blocker.filter(|blocker| blocker.kind != BlockerKind::UnmovedCode) else { return Ok(()) };
-    let next = format!("let the writers go on with the old tables; {}", blocker.problem.next);
-    Err(Problem::new(Code::WrongPhase, format!("cut-over {}", cutover.number), blocker.cause(), next))
+    core.ledger.read(|state| match Blocker::of_cutover(state, cutover, now) {
+        Some(blocker) if blocker.kind != BlockerKind::UnmovedCode => {
+            let next = format!("let the writers go on with the old tables; {}", blocker.problem.next);
+            Err(Problem::new(Code::WrongPhase, format!("cut-over {}", cutover.number), blocker.cause(), next).into())
+        }
+        // The confirmation's own commits and `ignoreWriters` count for the code.
+        _ => check_code(state, cutover, asked),
+    })
 }

@@ -262,7 +262,7 @@ pub(super) fn check(
         }
         CutoverDecision::Confirm | CutoverDecision::Abort => may_operate,
     }?;
-    cutover.allows(decision, &caller.name)
+    cutover.allows(state, decision, &caller.name)
 }
 
 fn view(api: &Api, state: &LedgerState, caller: &Caller, cutover: &Cutover) -> CutoverView {
@@ -344,13 +344,13 @@ pub async fn decide(
     asked: CutoverDecisionRequest,
 ) -> Result<CutoverView, ApiError> {
     source::read_current(&api.core).await?;
-    let (cutover, reason) = api.core.ledger.read(|state| {
+    let (cutover, mut reason) = api.core.ledger.read(|state| {
         let cutover = seen(state, caller, number)?;
         check(state, caller, cutover, asked.decision)?;
         Ok::<_, ApiError>((cutover.clone(), check_code(state, cutover, &asked)?))
     })?;
-    if asked.decision == CutoverDecision::Confirm {
-        check_confirmation(&api.core, &cutover).await?;
+    if asked.decision == CutoverDecision::Confirm && cutover.step == CutoverStep::Stop {
+        reason = check_confirmation(&api.core, &cutover, &asked).await?;
     }
     let mut commits = BTreeMap::new();
     if asked.decision == CutoverDecision::Approve {

@@ -1,5 +1,9 @@
 //! Cut-overs with a slot and pull requests, decided against the real ledger.
 
+mod changes;
+mod returns;
+
+use serde_json::json;
 use skein_ledger::consumers::{Consumer, ConsumerState, ConsumersReport, PullRequest, PullState, RepositoryScan};
 use skein_ledger::cutover::{CutoverDecision as D, CutoverSettings, CutoverStep as S};
 use skein_ledger::repositories::{RepositoryHeads, RepositoryOutcome, RepositoryReading};
@@ -18,10 +22,6 @@ const HOUR: u64 = 3_600_000;
 const BEFORE: u64 = HOUR;
 const INSIDE: u64 = 2 * HOUR;
 const AFTER: u64 = 4 * HOUR;
-const DOCUMENT: &str = r#"{"spec": {
-    "repositories": {"connection": "git", "include": [{"name": "data/etl"}]},
-    "cutover": {"slot": {"at": "02:00", "length": "2h"}}
-}}"#;
 
 /// Two published tables, and a repository whose pull request is open at the commit `one`.
 struct Shop {
@@ -41,15 +41,36 @@ fn settings() -> CutoverSettings {
     }
 }
 
+/// A policy with the terms of `settings`.
+fn document(settings: CutoverSettings) -> String {
+    let slot = settings.has_slot.then(|| json!({ "at": "02:00", "length": "2h" }));
+    let approval = json!({
+        "required": settings.approvals > 0,
+        "count": settings.approvals.max(1),
+        "notBySubmitter": settings.not_by_requester,
+    });
+    let repositories = json!({ "connection": "git", "include": [{ "name": "data/etl" }] });
+    let cutover = json!({ "merge": settings.merges, "slot": slot });
+    json!({ "spec": { "approval": approval, "repositories": repositories, "cutover": cutover } }).to_string()
+}
+
+fn status(state: PullState, head: &str) -> PullStatus {
+    PullStatus { pull: pull(state), number: 7, base_branch: "main".to_owned(), head: head.to_owned(), obstacle: None }
+}
+
 fn pull(state: PullState) -> PullRequest {
     PullRequest { url: "https://git.example.org/1".to_owned(), state }
 }
 
 impl Shop {
     fn new() -> Self {
+        Self::with(settings())
+    }
+
+    fn with(settings: CutoverSettings) -> Self {
         let mut scenario = Scenario::default();
         hosts::start(&mut scenario, NODE);
-        let mut tables = scenario.policy("p", &["a", "b"], |policy| DOCUMENT.clone_into(&mut policy.document));
+        let mut tables = scenario.policy("p", &["a", "b"], |policy| policy.document = document(settings));
         tables.sort();
         for id in &tables {
             scenario.commit(*id);
@@ -61,13 +82,19 @@ impl Shop {
     }
 
     fn requested(settings: CutoverSettings) -> Self {
-        let mut shop = Self::new();
-        shop.scenario.fact(Entry::CutoverRequested {
-            migrations: shop.tables.clone(),
+        let mut shop = Self::with(settings);
+        shop.request(settings);
+        shop
+    }
+
+    fn request(&mut self, settings: CutoverSettings) {
+        let slot_hash = self.scenario.state.policies()[&"p".into()].cutover_terms().unwrap().slot_hash;
+        let settings = CutoverSettings { slot_hash, ..settings };
+        self.scenario.fact(Entry::CutoverRequested {
+            migrations: self.tables.clone(),
             settings,
             reason: String::new(),
         });
-        shop
     }
 
     /// Approved, and taken to the beginning of `step` within the slot.
@@ -101,7 +128,11 @@ impl Shop {
         let followed = state.followed(&"p".into(), "data/etl");
         let inputs = ScanInputs::of(state, &state.policies()[&"p".into()]);
         let reading = RepositoryReading {
-            heads: RepositoryHeads { base: "base".to_owned(), branch: Some(commit.to_owned()) },
+            heads: RepositoryHeads {
+                base_branch: "main".to_owned(),
+                base: "base".to_owned(),
+                branch: Some(commit.to_owned()),
+            },
             inputs: inputs.digest_for(followed),
             branch: inputs.branch,
             pull: Some(pull(pull_state)),
@@ -317,8 +348,7 @@ fn without_approvals_the_writers_still_wait_for_the_pull_requests() {
 fn only_an_open_pull_request_at_the_approved_commit_without_an_obstacle_may_be_merged() {
     let shop = Shop::at(S::Verify, settings());
     let judge = |state, head: &str, obstacle: Option<&str>| {
-        let found =
-            PullStatus { pull: pull(state), number: 7, head: head.to_owned(), obstacle: obstacle.map(Into::into) };
+        let found = PullStatus { obstacle: obstacle.map(Into::into), ..status(state, head) };
         pulls::judge(shop.cutover(), &shop.cutover().commits["data/etl"], Some(&found))
     };
     assert_eq!(judge(PullState::Open, "one", None), Ok(PullAction::Merge(7)));
