@@ -1,12 +1,12 @@
 //! A temporary clone of an untrusted repository. Git runs no program that the repository selects, and creates no link.
 
-use std::collections::HashSet;
-use std::io::{BufRead, BufReader};
+use std::collections::HashMap;
+use std::io::{BufRead, BufReader, Seek, Write};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, anyhow, bail};
 
-use super::git::Git;
+use super::git::{Git, output_of};
 use super::workshop::Workshop;
 use crate::Files;
 
@@ -24,12 +24,10 @@ pub(super) const NODE: Machine = Machine::Node { max_bytes: 512 << 20 };
 const MAX_FILES: usize = 200_000;
 /// The unit of `ulimit -f`.
 const BLOCK_BYTES: u64 = 512;
-/// The depths at which the common ancestor of two commits is sought. Git takes the last for the whole history.
-const DEPTHS: [&str; 3] = ["--depth=50", "--depth=1000", "--depth=2147483647"];
 /// These outrank the repository's `.gitattributes`, so files have the bytes of their blobs.
 const ATTRIBUTES: &str = "* -filter -text -ident !eol !working-tree-encoding merge=text\n";
 const LINK_MODE: &str = "120000";
-const SETTINGS: [(&str, &str); 16] = [
+const SETTINGS: [(&str, &str); 15] = [
     ("core.hooksPath", "/dev/null"),
     ("core.fsmonitor", ""),
     ("core.symlinks", "false"),
@@ -46,15 +44,17 @@ const SETTINGS: [(&str, &str); 16] = [
     ("fetch.unpackLimit", "1"),
     ("gc.auto", "0"),
     ("maintenance.auto", "false"),
-    ("merge.verifySignatures", "false"),
-    ("rerere.enabled", "false"),
+    ("core.useReplaceRefs", "false"),
 ];
 
 pub(super) struct Checkout {
+    /// It has the files of single commits, and none of their ancestors.
     pub(super) git: Git,
     /// The same with the token, for the commands that reach the forge.
     remote: Git,
-    machine: Machine,
+    /// A second repository, with all commits but no files. In a part of the history, git can find a wrong common ancestor.
+    pub(super) history: Git,
+    pub(super) machine: Machine,
     /// The name of the base branch.
     pub(super) base_branch: String,
     /// The head of the base branch.
@@ -66,13 +66,12 @@ impl Checkout {
     pub(super) fn of(workshop: &Workshop<'_>, machine: Machine, base: Option<&str>) -> Result<Self> {
         let Workshop { forge, repository, commit, folder, .. } = workshop;
         let git = Git {
-            folder: folder.join("checkout"),
+            folder: folder.to_path_buf(),
             settings: Vec::from(SETTINGS.map(|(key, value)| (key.to_owned(), value.to_owned()))),
             author: commit.author.clone(),
             is_isolated: matches!(machine, Machine::Node { .. }),
         };
-        std::fs::create_dir_all(git.folder.join(".git/info"))?;
-        git.run(&["init", "--quiet", "--template="])?;
+        let git = git.init(folder.join("checkout"))?;
         std::fs::write(git.folder.join(".git/info/attributes"), ATTRIBUTES)?;
 
         let mut remote = git.clone();
@@ -87,8 +86,9 @@ impl Checkout {
             Some(base) => base.to_owned(),
             None => default_branch(&remote)?,
         };
-        let mut checkout = Self { git, remote, machine, base_branch, base: String::new() };
-        checkout.fetch("--depth=1", &[&format!("refs/heads/{}", checkout.base_branch)])?;
+        let history = remote.init(folder.join("history"))?;
+        let mut checkout = Self { git, remote, history, machine, base_branch, base: String::new() };
+        checkout.fetch(&checkout.remote, "--depth=1", &[&format!("refs/heads/{}", checkout.base_branch)])?;
         checkout.base = checkout.git.run(&["rev-parse", "--verify", "FETCH_HEAD"])?;
         Ok(checkout)
     }
@@ -102,17 +102,20 @@ impl Checkout {
         Ok(heads.find(|(_, name)| *name == reference).map(|(commit, _)| commit.to_owned()))
     }
 
-    fn fetch(&self, depth: &str, wanted: &[&str]) -> Result<()> {
-        let arguments = [&["fetch", "--quiet", "--no-tags", depth, "--", "origin"], wanted].concat();
-        let Machine::Node { max_bytes } = self.machine else { return self.remote.run(&arguments).map(drop) };
+    fn fetch(&self, into: &Git, extent: &str, wanted: &[&str]) -> Result<()> {
+        let mut arguments = vec!["fetch", "--quiet", "--no-tags", extent, "--", "origin"];
+        // The forge sends nothing again that a reference leads to.
+        let named: Vec<_> = wanted.iter().map(|name| format!("{name}:refs/fetched/{name}")).collect();
+        arguments.extend(named.iter().map(String::as_str));
+        let Machine::Node { max_bytes } = self.machine else { return into.run(&arguments).map(drop) };
         let mut shell = Command::new("sh");
         let script = format!("ulimit -c 0 && ulimit -f {} && exec git \"$@\"", max_bytes.div_ceil(BLOCK_BYTES));
         shell.args(["-c", &script, "sh"]);
-        let output = self.remote.configured(shell, &arguments).output().context("git cannot be started")?;
+        let output = into.configured(shell, &arguments).output().context("git cannot be started")?;
         if output.status.success() {
             return Ok(());
         }
-        for pack in self.git.folder.join(".git/objects/pack").read_dir()? {
+        for pack in into.folder.join(".git/objects/pack").read_dir()? {
             if pack?.metadata()?.len() >= max_bytes {
                 return Err(too_large(max_bytes));
             }
@@ -120,19 +123,23 @@ impl Checkout {
         bail!("git fetch failed: {}", String::from_utf8_lossy(&output.stderr).trim())
     }
 
-    /// Fetches a commit with its history since it left the base branch. Returns that common ancestor, if there is one.
-    pub(super) fn fetch_since_fork(&self, commit: &str) -> Result<Option<String>> {
-        for depth in DEPTHS {
-            self.fetch(depth, &[&self.base, commit])?;
-            if let Ok(fork) = self.git.run(&["merge-base", &self.base, commit]) {
-                return Ok(Some(fork));
-            }
+    /// Fetches the history of a commit and of the base branch.
+    pub(super) fn fetch_history(&self, commit: &str) -> Result<()> {
+        self.fetch(&self.history, "--filter=tree:0", &[&self.base, commit])
+    }
+
+    /// The newest common ancestors of two commits of the fetched history. Only merges in both directions lead to several.
+    pub(super) fn forks(&self, one: &str, other: &str) -> Result<Vec<String>> {
+        let output = self.history.command(&["merge-base", "--all", one, other]).output()?;
+        // The status is 1 if there is none.
+        if !matches!(output.status.code(), Some(0 | 1)) {
+            bail!("git merge-base failed: {}", String::from_utf8_lossy(&output.stderr).trim());
         }
-        Ok(None)
+        Ok(String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect())
     }
 
     /// A small pack can describe a huge tree, so this stops reading at the limit.
-    pub(super) fn check_size(&self, commit: &str) -> Result<()> {
+    fn check_size(&self, commit: &str) -> Result<()> {
         let Machine::Node { max_bytes } = self.machine else { return Ok(()) };
         let mut command = self.git.command(&["ls-tree", "-r", "-t", "-l", commit]);
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
@@ -161,35 +168,51 @@ impl Checkout {
         self.git.run(&["checkout", "--quiet", "--force", "--detach", &self.base]).map(drop)
     }
 
-    /// Merges a commit into the files of the base branch, and returns the tree. After a conflict the files are the base's again.
-    pub(super) fn merge(&self, commit: &str) -> Result<Option<String>> {
-        self.check_size(commit)?;
-        self.applied(&["merge", "--quiet", "--no-ff", "--no-commit", commit])
-    }
-
-    /// Runs a command that may end in a conflict, and returns the resulting tree unless it does.
-    pub(super) fn applied(&self, arguments: &[&str]) -> Result<Option<String>> {
-        match self.git.run(arguments) {
+    /// Applies the changes from the commits `since` to `commit` to the files of the base branch, and returns the tree. After a
+    /// conflict the files are the base's again.
+    pub(super) fn merge(&self, since: &[String], commit: &str) -> Result<Option<String>> {
+        let since: Vec<&str> = since.iter().map(String::as_str).collect();
+        for needed in since.iter().chain([&commit]).filter(|needed| **needed != self.base) {
+            self.fetch(&self.remote, "--depth=1", &[needed])?;
+            self.check_size(needed)?;
+        }
+        let arguments = [&["merge-recursive"], &since[..], &["--", &self.base, commit]].concat();
+        match self.git.run(&arguments) {
             Ok(_) => self.git.run(&["write-tree"]).map(Some),
             Err(error) if self.git.run(&["ls-files", "--unmerged"])?.is_empty() => Err(error),
             Err(_) => self.reset().map(|()| None),
         }
     }
 
+    /// The mode of each file in the index.
+    fn modes(&self) -> Result<HashMap<String, String>> {
+        let index = self.git.run(&["ls-files", "--stage", "-z"])?;
+        let mode_of = |entry: &str| Some((entry.split_once('\t')?.1.to_owned(), entry.split_once(' ')?.0.to_owned()));
+        Ok(index.split('\0').filter_map(mode_of).collect())
+    }
+
     pub(super) fn files(&self, answers: &[String]) -> Result<Files> {
         let mut files = Files::of_checkout(&self.git.folder)?;
         // A link is checked out as a file with its target's path, which is no code and must not be edited.
-        let index = self.git.run(&["ls-files", "--stage", "-z"])?;
-        let links = index.split('\0').filter_map(|entry| entry.strip_prefix(LINK_MODE)?.split_once('\t'));
-        let links: HashSet<&str> = links.map(|(_, name)| name).collect();
-        files.read.retain(|file| !links.contains(file.name.as_str()));
+        let modes = self.modes()?;
+        files.read.retain(|file| modes.get(&file.name).is_none_or(|mode| mode != LINK_MODE));
         Ok(files.with_answers(answers))
     }
 
-    /// Writes the files that differ from `old`, and returns the tree.
-    pub(super) fn save(&self, old: &Files, new: &Files) -> Result<String> {
-        crate::report::changed(old, new).try_for_each(|(_, file)| file.save())?;
-        self.git.run(&["add", "--update"])?;
+    /// Returns `tree`, whose files are `old`, with the edits of `new`. It takes nothing from the folder or its index, which the
+    /// coding agent can reach.
+    pub(super) fn edited_tree(&self, tree: &str, old: &Files, new: &Files) -> Result<String> {
+        self.git.run(&["read-tree", tree])?;
+        let modes = self.modes()?;
+        for (_, file) in crate::report::changed(old, new) {
+            let mode = modes.get(&file.name).with_context(|| format!("{} is not in the repository", file.name))?;
+            let mut content = tempfile::tempfile_in(&self.git.folder)?;
+            content.write_all(&file.bytes)?;
+            content.rewind()?;
+            let blob = output_of(self.git.command(&["hash-object", "-w", "--no-filters", "--stdin"]).stdin(content))?;
+            let mut update = self.git.command(&["update-index", "--cacheinfo", mode, String::from_utf8(blob)?.trim()]);
+            output_of(update.arg(file.path.strip_prefix(&self.git.folder)?))?;
+        }
         self.git.run(&["write-tree"])
     }
 
@@ -209,7 +232,13 @@ impl Checkout {
             Machine::Workstation => "meet push rules with --author, --branch, --message or --sign",
             Machine::Node { .. } => "the forge's push rules must accept this branch and the connection's `author`",
         };
-        let pushed = self.remote.run(&["push", "--quiet", &lease, "origin", &format!("{commit}:refs/heads/{branch}")]);
+        // The coding agent can reach the checkout's configuration, which could send the token elsewhere. So a new repository
+        // pushes, and borrows only the objects.
+        let folder = tempfile::tempdir_in(&self.git.folder)?;
+        let sender = self.remote.init(folder.path().to_owned())?;
+        std::fs::write(sender.folder.join(".git/objects/info/alternates"), "../../../.git/objects\n")?;
+        std::fs::copy(self.git.folder.join(".git/shallow"), sender.folder.join(".git/shallow"))?;
+        let pushed = sender.run(&["push", "--quiet", &lease, "origin", &format!("{commit}:refs/heads/{branch}")]);
         pushed.map(drop).map_err(|error| anyhow!("{error:#}\nnext: check that the token may push; {rules}"))
     }
 }
@@ -245,12 +274,20 @@ mod tests {
             SETTINGS.map(|(key, value)| (key.to_owned(), value.to_owned())).into_iter().chain([url]).collect();
         let git = Git { folder: folder.path().join("own"), settings, author: Author::default(), is_isolated: false };
         let machine = Machine::Node { max_bytes: 1 << 20 };
-        let checkout = Checkout { remote: git.clone(), git, machine, base_branch: String::new(), base: String::new() };
+        let checkout = Checkout {
+            remote: git.clone(),
+            history: git.clone(),
+            git,
+            machine,
+            base_branch: String::new(),
+            base: String::new(),
+        };
+        let fetch = |branch| checkout.fetch(&checkout.remote, "--depth=1", &[branch]);
 
-        checkout.fetch("--depth=1", &["small"]).unwrap();
+        fetch("small").unwrap();
         checkout.check_size("FETCH_HEAD").unwrap();
-        checkout.fetch("--depth=1", &["zeros"]).unwrap();
-        for refusal in [checkout.check_size("FETCH_HEAD"), checkout.fetch("--depth=1", &["noise"])] {
+        fetch("zeros").unwrap();
+        for refusal in [checkout.check_size("FETCH_HEAD"), fetch("noise")] {
             let refusal = refusal.unwrap_err().to_string();
             assert!(refusal.contains("more than 1 MiB"), "{refusal}");
         }

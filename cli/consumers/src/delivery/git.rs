@@ -59,18 +59,31 @@ impl Git {
         git
     }
 
+    /// The same settings for a new, empty repository.
+    pub(super) fn init(&self, folder: PathBuf) -> Result<Self> {
+        std::fs::create_dir_all(folder.join(".git/info"))?;
+        let git = Self { folder, ..self.clone() };
+        git.run(&["init", "--quiet", "--template="])?;
+        Ok(git)
+    }
+
     pub(super) fn bytes(&self, arguments: &[&str]) -> Result<Vec<u8>> {
-        let output =
-            self.command(arguments).output().context("git cannot be started\nnext: install git 2.31 or later")?;
-        if !output.status.success() {
-            bail!("git {} failed: {}", arguments[0], String::from_utf8_lossy(&output.stderr).trim());
-        }
-        Ok(output.stdout)
+        output_of(&mut self.command(arguments))
     }
 
     pub(super) fn run(&self, arguments: &[&str]) -> Result<String> {
         Ok(String::from_utf8_lossy(&self.bytes(arguments)?).trim().to_owned())
     }
+}
+
+/// The output of a git command that must succeed.
+pub(super) fn output_of(git: &mut Command) -> Result<Vec<u8>> {
+    let output = git.output().context("git cannot be started\nnext: install git 2.31 or later")?;
+    if !output.status.success() {
+        let name = git.get_args().next().unwrap_or_default().to_string_lossy();
+        bail!("git {name} failed: {}", String::from_utf8_lossy(&output.stderr).trim());
+    }
+    Ok(output.stdout)
 }
 
 /// The files of a repository that differ from a commit, by their paths in it.

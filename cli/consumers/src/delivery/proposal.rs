@@ -1,8 +1,9 @@
 //! Finds the code that will run, which is the merge of the base branch and the pull request's branch, and brings both up to date.
 //!
 //! Say that `main` is at A, and Skein's commit on it is S. When `main` moves to B, Skein edits B. If that gives the tree of the
-//! merge of B and S, nothing is pushed, and an approval of S still holds. Otherwise S is replaced by a commit on B. Once the branch
-//! has a person's commit, it is only read.
+//! merge of B and S, nothing is pushed, and an approval of S still holds. Otherwise S is replaced by a commit on B. That also
+//! happens on the command line, and where the forge would not merge S because it lacks B. Once the branch has a person's commit, it
+//! is only read.
 
 use std::collections::BTreeSet;
 
@@ -79,6 +80,8 @@ struct Branch {
     /// The newest of Skein's commits that the base branch lacks.
     own: Option<OwnCommit>,
     has_people: bool,
+    /// Whether it lacks the head of the base branch.
+    is_behind: bool,
     /// The tree and the files of its merge into the base branch, unless that has a conflict.
     merged: Option<(String, Files)>,
 }
@@ -86,18 +89,21 @@ struct Branch {
 impl Branch {
     /// Leaves the checkout with the files of the base branch.
     fn read(checkout: &Checkout, tip: String, policy: &str, answers: &[String]) -> Result<Self> {
-        let mut branch = Self { tip, own: None, has_people: true, merged: None };
-        if checkout.fetch_since_fork(&branch.tip)?.is_none() {
+        checkout.fetch_history(&tip)?;
+        let forks = checkout.forks(&checkout.base, &tip)?;
+        let mut branch =
+            Self { tip, own: None, has_people: true, is_behind: !forks.contains(&checkout.base), merged: None };
+        if forks.is_empty() {
             return Ok(branch);
         }
         branch.has_people = false;
-        for commit in checkout.git.run(&["rev-list", &format!("{}..{}", checkout.base, branch.tip)])?.lines() {
-            match OwnCommit::read(&checkout.git.run(&["cat-file", "commit", commit])?, policy) {
+        for commit in checkout.history.run(&["rev-list", &format!("{}..{}", checkout.base, branch.tip)])?.lines() {
+            match OwnCommit::read(&checkout.history.run(&["cat-file", "commit", commit])?, policy) {
                 Some(own) => branch.own = branch.own.or(Some(own)),
                 None => branch.has_people = true,
             }
         }
-        if let Some(tree) = checkout.merge(&branch.tip)? {
+        if let Some(tree) = checkout.merge(&forks, &branch.tip)? {
             branch.merged = Some((tree, checkout.files(answers)?));
             checkout.reset()?;
         }
@@ -182,7 +188,7 @@ impl<'a> Proposal<'a> {
                 );
                 leave(&editor, why)
             }
-            (branch, _) => edit(workshop, &mut editor, &checkout, branch, state)?,
+            (branch, _) => edit(workshop, &mut editor, &checkout, branch, pull.as_ref())?,
         };
         let is_by_people = matches!(action, Action::Keep { is_own: false, .. });
         Ok(Self {
@@ -299,24 +305,28 @@ fn edit(
     editor: &mut Editor<'_>,
     checkout: &Checkout,
     branch: Option<Branch>,
-    state: Option<PullState>,
+    pull: Option<&Pull>,
 ) -> Result<(Action, Compared)> {
+    let state = pull.map(|pull| pull.request.state);
+    let base_tree = checkout.tree_of(&checkout.base)?;
     let rules = editor.rules_digest();
     let mut start = editor.base;
+    let mut start_tree = &base_tree;
     let mut by_model = ModelFiles::default();
     // The rules' edits are made anew each time. A model would not repeat its own, so they are the start while they still fit.
-    if let Some(Branch { tip, own: Some(own), merged: Some((_, files)), .. }) = &branch
+    if let Some(Branch { own: Some(own), merged: Some((tree, files)), .. }) = &branch
         && own.rules == rules
         && state != Some(PullState::Merged)
     {
-        checkout.merge(tip)?;
+        checkout.git.run(&["read-tree", "--reset", "-u", tree])?;
         start = files;
+        start_tree = tree;
         by_model = own.by_model.clone();
     }
     let files = editor.edited(start, &mut by_model, &checkout.git.folder)?;
-    let tree = checkout.save(start, &files)?;
+    let tree = checkout.edited_tree(start_tree, start, &files)?;
     // An open pull request must lose the edits that are no longer needed.
-    if tree == checkout.tree_of(&checkout.base)? && state != Some(PullState::Open) {
+    if tree == base_tree && state != Some(PullState::Open) {
         return Ok((Action::NothingToEdit, editor.unedited()));
     }
     let scans = editor.compared(&files, &by_model)?;
@@ -324,9 +334,20 @@ fn edit(
         let fits = |own: &OwnCommit| own.follows(&workshop.commit) && (by_model.is_empty() || own.rules == rules);
         branch.merged.as_ref().is_some_and(|(merged, _)| *merged == tree) && branch.own.as_ref().is_none_or(fits)
     };
+    // A new commit loses the approvals of the old one, so a node rebases an open pull request only if it must.
+    let needs_rebase = |branch: &Branch| match (checkout.machine, pull) {
+        (Machine::Node { .. }, Some(pull)) if branch.is_behind && is_open(pull) => {
+            workshop.forge.demands_rebase(workshop.repository, pull)
+        }
+        _ => Ok(branch.is_behind),
+    };
+    let stays = match &branch {
+        Some(branch) => is_current(branch) && !needs_rebase(branch)?,
+        None => false,
+    };
     let action = match wrong_edit(&scans.new) {
         Some(why) => Action::Refuse(why),
-        None if branch.as_ref().is_some_and(is_current) => Action::Keep { tree, is_own: true },
+        None if stays => Action::Keep { tree, is_own: true },
         None => Action::Push { message: workshop.commit.full_message(&tree, &rules, &by_model), tree },
     };
     Ok((action, scans))

@@ -6,14 +6,14 @@ use skein_decisions::consumers::NewPull;
 use skein_ledger::consumers::PullState;
 
 use super::checkout::{Checkout, NODE};
-use super::commit::{ModelFiles, OwnCommit};
+use super::commit::ModelFiles;
 use super::forge::Pull;
 use super::workshop::Workshop;
 
 /// Pushes the opposite of the merged pull request of `merged_branch` to `branch`, unless that exists already.
 ///
 /// # Errors
-/// When git or the forge fails, or later commits conflict with the roll-back.
+/// When git or the forge fails, the changes to roll back are not known exactly, or later commits conflict with the roll-back.
 pub fn prepare_revert(workshop: &Workshop<'_>, merged_branch: &str, branch: &str) -> Result<NewPull> {
     let pull = workshop.forge.find(workshop.repository, merged_branch)?;
     let pull = pull.filter(|pull| pull.request.state == PullState::Merged);
@@ -23,14 +23,21 @@ pub fn prepare_revert(workshop: &Workshop<'_>, merged_branch: &str, branch: &str
     settings.message = format!("Use the Hive tables of {} again", settings.policy);
     let checkout = Checkout::of(workshop, NODE, Some(&pull.base))?;
     if checkout.tip(branch)?.is_none() {
+        // An earlier one may have edits for this cut-over, or for a policy that once had the same name.
+        let is_earlier = |other: &Pull| other.request.state == PullState::Merged && other.number != pull.number;
+        if let Some(earlier) = workshop.forge.find_where(workshop.repository, merged_branch, is_earlier)? {
+            let earlier = earlier.request.url;
+            bail!(
+                "{merged_branch} was merged more than once: in {url}, and before that in {earlier}\n\
+                 next: revert by hand each of its pull requests that has edits for this cut-over"
+            );
+        }
         let by_hand = format!("next: revert {url} by hand");
-        let start = start_of(&checkout, &pull, &settings.policy)?;
-        let start = start.with_context(|| format!("the commits of the pull request are not found\n{by_hand}"))?;
-        checkout.check_size(&start)?;
+        let Some(start) = start_of(workshop, &checkout, &pull)? else {
+            bail!("neither git nor the forge tells at which commit the pull request began\n{by_hand}");
+        };
         checkout.reset()?;
-        // However the forge has merged them, this one commit has all changes of the pull request.
-        let squashed = checkout.commit_on(&start, &checkout.tree_of(&pull.head)?, url, false)?;
-        let Some(tree) = checkout.applied(&["revert", "--no-commit", &squashed])? else {
+        let Some(tree) = checkout.merge(std::slice::from_ref(&pull.head), &start)? else {
             bail!("later commits of {} have changed the edited lines\n{by_hand}", pull.base);
         };
         let message = settings.full_message(&tree, "", &ModelFiles::default());
@@ -47,24 +54,20 @@ pub fn prepare_revert(workshop: &Workshop<'_>, merged_branch: &str, branch: &str
     })
 }
 
-/// The last commit of the base branch that the pull request contained before its merge.
-fn start_of(checkout: &Checkout, pull: &Pull, policy: &str) -> Result<Option<String>> {
-    let git = &checkout.git;
-    let head = pull.head.as_str();
-    let fork = checkout.fetch_since_fork(head)?;
-    // A squash or a rebase has made other commits.
-    if fork.as_deref() != Some(head) {
-        return Ok(fork);
+/// The last commit of the base branch that the pull request contained before its merge, if exactly one is known.
+fn start_of(workshop: &Workshop<'_>, checkout: &Checkout, pull: &Pull) -> Result<Option<String>> {
+    let head = &pull.head;
+    checkout.fetch_history(head)?;
+    // After a squash or a rebase, the base branch lacks the head, and this is the answer.
+    let mut forks = checkout.forks(&checkout.base, head)?;
+    if let Some(merge) = pull.merge_commit.as_ref().filter(|merge| *merge != head && forks.contains(head)) {
+        forks = checkout.forks(&format!("{merge}^"), head)?;
     }
-    if let Some(merge) = pull.merge_commit.as_ref().filter(|merge| *merge != head) {
-        return git.run(&["merge-base", &format!("{merge}^"), head]).map(Some);
+    // A fast-forward leaves no trace in git.
+    if forks.contains(head)
+        && let Some(recorded) = workshop.forge.recorded_fork(workshop.repository, pull)?
+    {
+        forks = checkout.forks(&recorded, head)?;
     }
-    // A fast-forward leaves no trace, but the branch began with Skein's commit.
-    for line in git.run(&["rev-list", "--first-parent", "--parents", "--max-count=50", head])?.lines() {
-        let [commit, parent] = line.split(' ').collect_vec()[..] else { break };
-        if OwnCommit::read(&git.run(&["cat-file", "commit", commit])?, policy).is_some() {
-            return Ok(Some(parent.to_owned()));
-        }
-    }
-    Ok(None)
+    Ok(forks.into_iter().exactly_one().ok().filter(|fork| fork != head))
 }

@@ -19,6 +19,11 @@ use host::Host;
 /// Reads a whole file, and explains as many of its mentions as it can.
 pub(crate) fn read<'m>(reader: Reader<'_, 'm>, mentions: Mentions) -> Reading<'m> {
     let source = reader.source();
+    if is_code_in_lfs(source) {
+        let mut reading = Reading::default();
+        reading.not_understood(0, "it is stored in Git LFS, and only its pointer was read");
+        return reading;
+    }
     if let Some(reason) = why_not_code(reader, &mentions) {
         let mut reading = Reading::default();
         surroundings::set_aside(reader, mentions.iter(), reason, &mut reading);
@@ -56,6 +61,16 @@ pub(crate) fn read<'m>(reader: Reader<'_, 'm>, mentions: Mentions) -> Reading<'m
     let foreign = std::mem::take(&mut reading.foreign);
     surroundings::set_aside(reader, foreign.into_iter(), AsideReason::OtherDatabase, &mut reading);
     reading
+}
+
+/// Whether a file is a pointer of Git LFS to content that may be code. Only its name tells, so the usual binary formats are left out.
+fn is_code_in_lfs(source: &Source<'_>) -> bool {
+    let binary = pattern!(
+        r"(?i)\.(?:jar|whl|egg|so|zip|tar|t?gz|bz2|xz|zst|parquet|orc|avro|xlsx?|docx?|pptx?|pdf|png|jpe?g|gif|mp[34]|pkl|pt|h5|onnx|npy)$"
+    );
+    source.text.starts_with("version https://git-lfs.github.com/spec/")
+        && source.language.may_be_code()
+        && !binary.is_match(source.name)
 }
 
 /// Why a whole file is set aside, if it is.

@@ -34,18 +34,56 @@ impl Forge {
             }
             ForgeKind::Gitea => {
                 let branch = self.get(&format!("{api}/branches/{base}"))?;
-                let protection = match branch["effective_branch_protection_name"].as_str() {
-                    None | Some("") => Value::Null,
-                    Some(name) => {
-                        let name = encoded(name).replace('/', "%2F");
-                        self.get_if_offered(&format!("{api}/branch_protections/{name}"))?
-                    }
-                };
+                let protection = self.gitea_protection(&api, &branch)?;
                 let checks = self.list(&format!("{api}/commits/{}/status", pull.head), "/statuses")?;
                 let answers = GiteaAnswers { repository: settings, branch, protection, checks, reviews: reviews()? };
                 obstacles::gitea(found, &answers)
             }
         })
+    }
+
+    /// Null if the branch has no protection, or the token may not read it.
+    fn gitea_protection(&self, api: &str, branch: &Value) -> Result<Value> {
+        match branch["effective_branch_protection_name"].as_str() {
+            None | Some("") => Ok(Value::Null),
+            Some(name) => {
+                self.get_if_offered(&format!("{api}/branch_protections/{}", encoded(name).replace('/', "%2F")))
+            }
+        }
+    }
+
+    /// Whether the forge refuses to merge an open pull request, which lacks the head of its base branch, for that reason.
+    ///
+    /// The settings are read where possible, because a pull request's own state names only one obstacle, such as being a draft.
+    pub(in crate::delivery) fn demands_rebase(&self, repository: &Repository, pull: &Pull) -> Result<bool> {
+        let api = self.api(repository);
+        let base = encoded(&pull.base);
+        match self.kind {
+            ForgeKind::GitLab => Ok(matches!(self.get(&api)?["merge_method"].as_str(), Some("ff" | "rebase_merge"))),
+            ForgeKind::Gitea => {
+                let protection = self.gitea_protection(&api, &self.get(&format!("{api}/branches/{base}"))?)?;
+                Ok(protection["block_on_outdated_branch"] == true
+                    || obstacles::gitea_method(&self.get(&api)?) == Some("fast-forward-only"))
+            }
+            ForgeKind::GitHub => {
+                let rules = self.get_if_offered(&format!("{api}/rules/branches/{base}?per_page=100"))?;
+                let is_strict = |rule: &Value| rule["parameters"]["strict_required_status_checks_policy"] == true;
+                if rules.as_array().is_some_and(|rules| rules.iter().any(is_strict)) {
+                    return Ok(true);
+                }
+                // Only administrators can read a classic branch protection.
+                let mut pauses = POLL_MILLIS.into_iter();
+                loop {
+                    let found = self.get(&self.pull_url(repository, pull.number))?;
+                    match pauses.next() {
+                        Some(millis) if found["mergeable"].is_null() => {
+                            std::thread::sleep(Duration::from_millis(millis))
+                        }
+                        _ => return Ok(found["mergeable_state"] == "behind"),
+                    }
+                }
+            }
+        }
     }
 
     /// Reads a pull request, and waits briefly while the forge tests its merge.

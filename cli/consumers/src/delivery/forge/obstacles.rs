@@ -167,6 +167,17 @@ pub(super) fn gitea(pull: &Value, answers: &GiteaAnswers) -> MergeRequest {
     if pull["mergeable"] != true {
         return Err(Obstacle::Computing);
     }
+    match gitea_method(repository) {
+        Some("fast-forward-only") if pull["merge_base"] != branch["commit"]["id"] => {
+            forbid("its branch must be rebased on its base branch")
+        }
+        Some(method) => Ok(json!({ "Do": method, "head_commit_id": pull["head"]["sha"] })),
+        None => forbid("the repository allows no merge method"),
+    }
+}
+
+/// The repository's default merge method, or else the first that it allows.
+pub(super) fn gitea_method(repository: &Value) -> Option<&'static str> {
     let methods = [
         ("merge", "allow_merge_commits"),
         ("squash", "allow_squash_merge"),
@@ -175,11 +186,5 @@ pub(super) fn gitea(pull: &Value, answers: &GiteaAnswers) -> MergeRequest {
         ("fast-forward-only", "allow_fast_forward_only_merge"),
     ];
     let allowed = methods.into_iter().filter(|(_, setting)| repository[setting] == true).map(|(method, _)| method);
-    match allowed.min_by_key(|method| repository["default_merge_style"] != *method) {
-        Some("fast-forward-only") if pull["merge_base"] != branch["commit"]["id"] => {
-            forbid("its branch must be rebased on its base branch")
-        }
-        Some(method) => Ok(json!({ "Do": method, "head_commit_id": pull["head"]["sha"] })),
-        None => forbid("the repository allows no merge method"),
-    }
+    allowed.min_by_key(|method| repository["default_merge_style"] != *method)
 }

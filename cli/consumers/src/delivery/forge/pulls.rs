@@ -13,7 +13,7 @@ use super::{Forge, Repository, forge_of_cloud};
 const MAX_URL_BYTES: usize = 500;
 
 pub(in crate::delivery) struct Pull {
-    pub(super) number: u64,
+    pub(in crate::delivery) number: u64,
     /// Its id in GitHub's GraphQL.
     node_id: String,
     title: String,
@@ -83,9 +83,19 @@ impl Forge {
     }
 
     /// The newest pull request of a branch of the repository itself.
+    pub(in crate::delivery) fn find(&self, repository: &Repository, branch: &str) -> Result<Option<Pull>> {
+        self.find_where(repository, branch, |_| true)
+    }
+
+    /// The newest of a branch's pull requests that `is_wanted`.
     ///
     /// Gitea cannot filter by branch, so its newest pull requests are searched. It refuses a second open one itself.
-    pub(in crate::delivery) fn find(&self, repository: &Repository, branch: &str) -> Result<Option<Pull>> {
+    pub(in crate::delivery) fn find_where(
+        &self,
+        repository: &Repository,
+        branch: &str,
+        is_wanted: impl Fn(&Pull) -> bool,
+    ) -> Result<Option<Pull>> {
         let owner = repository.path.split('/').next().unwrap_or_default();
         for page in 1..=if self.kind == ForgeKind::Gitea { MAX_PAGES } else { 1 } {
             let query = match self.kind {
@@ -100,12 +110,29 @@ impl Forge {
                 ForgeKind::GitLab => one["source_project_id"] == one["target_project_id"],
                 ForgeKind::Gitea => one["head"]["label"] == branch && one["head"]["repo_id"] == one["base"]["repo_id"],
             };
-            match listed.iter().find(is_own) {
-                None if !listed.is_empty() => {}
-                found => return found.map(|found| self.pull(found)).transpose(),
+            if listed.is_empty() {
+                break;
+            }
+            for found in listed.iter().filter(is_own) {
+                let pull = self.pull(found)?;
+                if is_wanted(&pull) {
+                    return Ok(Some(pull));
+                }
             }
         }
         Ok(None)
+    }
+
+    /// The common ancestor of a merged pull request and its base branch, as the forge recorded it before the merge.
+    pub(in crate::delivery) fn recorded_fork(&self, repository: &Repository, pull: &Pull) -> Result<Option<String>> {
+        let pointer = match self.kind {
+            // Its `base.sha` can be older than that ancestor.
+            ForgeKind::GitHub => return Ok(None),
+            ForgeKind::GitLab => "/diff_refs/base_sha",
+            ForgeKind::Gitea => "/merge_base",
+        };
+        let found = self.get(&self.pull_url(repository, pull.number))?;
+        Ok(found.pointer(pointer).and_then(Value::as_str).filter(|id| is_commit_id(id)).map(str::to_owned))
     }
 
     /// Opens a pull request. The forge refuses a second open one for the same branches.

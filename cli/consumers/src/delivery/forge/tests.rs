@@ -124,6 +124,29 @@ fn a_merge_is_sent_once_and_only_for_the_approved_head_without_an_obstacle() {
     assert_eq!(merges(&server), [json!({ "sha": HEAD, "merge_method": "merge" })]);
 }
 
+#[test]
+fn a_draft_must_be_rebased_if_the_settings_or_its_state_say_so() {
+    let strict = json!([{ "parameters": { "strict_required_status_checks_policy": true } }]);
+    for (kind, path, answer) in [
+        (ForgeKind::GitLab, "etl", json!({ "merge_method": "ff" })),
+        (ForgeKind::GitHub, "main?per_page=100", strict),
+        (ForgeKind::GitHub, "pulls/7", json!({ "mergeable": true, "mergeable_state": "behind" })),
+        (ForgeKind::Gitea, "etl", json!({ "allow_fast_forward_only_merge": true })),
+    ] {
+        let lenient = json!({ "mergeable": true, "mergeable_state": "draft", "merge_method": "merge" });
+        for demands in [false, true] {
+            let answers = [lenient.to_string(), answer.to_string()];
+            let server = serve(kind, move |request| {
+                ("200 OK", answers[usize::from(demands && request.ends_with(path))].clone())
+            });
+            let url = "https://x.example/7";
+            let pull = json!({ "number": 7, "iid": 7, "html_url": url, "web_url": url, "base": { "ref": "main" } });
+            let pull = server.forge.pull(&pull).unwrap();
+            assert_eq!(server.forge.demands_rebase(&server.repository, &pull).unwrap(), demands, "{kind:?} {path}");
+        }
+    }
+}
+
 fn review(login: &str, state: &str) -> Value {
     json!({ "user": { "login": login }, "state": state, "official": true })
 }

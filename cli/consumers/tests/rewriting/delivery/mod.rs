@@ -1,6 +1,7 @@
 //! A node's deliveries to a local git repository. `tests/suite/end_to_end/consumers/forges.rs` has a real Gitea.
 
 mod agents;
+mod history;
 mod remote;
 
 use serde_json::json;
@@ -66,12 +67,14 @@ impl Remote {
     /// Merges the pull request with these options of `git merge`.
     fn merge(&self, options: &str) {
         let head = self.run(&format!("git rev-parse origin/{BRANCH}"));
+        let fork = self.run(&format!("git merge-base origin/main {head}"));
         let merged = self.run(&format!(
             "git checkout -q --detach origin/main; git merge -q {options} {head} >&2; git commit -qm squashed >&2 || true
              git push -q origin HEAD:main; git rev-parse HEAD"
         ));
         let head = json!({ "label": BRANCH, "sha": head });
         self.change_pull(&json!({ "state": "closed", "merged_at": "now", "merge_commit_sha": merged, "head": head }));
+        self.change_pull(&json!({ "merge_base": fork }));
     }
 }
 

@@ -1,4 +1,5 @@
-//! A git repository behind HTTP, with as much of Gitea's API as a delivery needs.
+//! A git repository behind HTTP, with as much of Gitea's API as a delivery needs. While its folder has the file `strict`,
+//! `main` takes only branches that are up to date.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -36,7 +37,11 @@ impl Remote {
             }
         });
         let forge = Forge::new(ForgeKind::Gitea, TOKEN.to_owned(), String::new(), None, ForgeCaller::Node);
-        crate::commits::run(folder.path(), "git init -q --bare -b main team/etl.git; git clone -q team/etl.git work");
+        crate::commits::run(
+            folder.path(),
+            "git init -q --bare -b main team/etl.git; git clone -q team/etl.git work
+             git -C team/etl.git config uploadpack.allowFilter true",
+        );
         let remote =
             Self { folder, forge: forge.expect("it is valid"), repository: url.parse().expect("it is a URL"), pulls };
         remote.commit("main", script);
@@ -93,10 +98,16 @@ fn serve(mut stream: TcpStream, root: &Path, pulls: &Mutex<Vec<Value>>) -> Resul
         let mut pulls = pulls.lock().expect("no thread has panicked");
         let answer = match words[0] {
             "GET" if query.ends_with("page=1") => json!(*pulls),
+            "GET" if path.ends_with("/branches/main") => json!({ "effective_branch_protection_name": "main" }),
+            "GET" if path.ends_with("/branch_protections/main") => {
+                json!({ "block_on_outdated_branch": root.join("strict").exists() })
+            }
+            "GET" if path.contains("/pulls/") => pulls[0].clone(),
             "GET" => json!([]),
             "POST" => {
                 let pull = json!({
-                    "number": pulls.len() + 1, "html_url": "https://git.example/pull", "state": "open", "title": sent["title"],
+                    "number": pulls.len() + 1, "html_url": format!("https://git.example/pull/{}", pulls.len() + 1),
+                    "state": "open", "title": sent["title"],
                     "body": sent["body"], "head": { "label": sent["head"] }, "base": { "ref": sent["base"] },
                 });
                 pulls.insert(0, pull.clone());
