@@ -63,6 +63,7 @@ const PAGES: &[ManualPage] = pages! {
     "migrate/fix.md" => ["agent", "mcp", "models", "quarantine"],
     "migrate/sync.md" => ["follow", "rollback"],
     "migrate/verify.md" => ["anomalies", "compare", "reports", "witness"],
+    "migrate/repositories.md" => ["forges", "slot"],
     "migrate/jobs.md" => [
         "consumers", "consumers-engines", "consumers-pull-requests",
         "consumers-rewrites", "consumers-scan", "consumers-verify"
