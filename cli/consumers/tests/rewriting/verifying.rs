@@ -162,7 +162,7 @@ fn a_node_runs_nothing_that_reads_other_tables_or_writes_outside_of_scratch_tabl
         "INSERT INTO shop.marker SELECT id FROM music.towns",
         "INSERT OVERWRITE DIRECTORY '/marker' SELECT id FROM music.towns",
         "SELECT id, reflect('marker', 'run') FROM music.towns",
-        "SELECT id AS marker FROM music.towns /* /* */ -- */",
+        "SELECT id /* /* */ AS marker FROM music.towns",
         "SET spark.sql.defaultCatalog=marker; SELECT id FROM music.towns",
     ] {
         assert!(!run_for_team(script).contains("marker"), "{script}");
