@@ -43,7 +43,12 @@ fn of_use(finding: &Finding, moving: &BTreeSet<TableName>) -> Vec<CodeQuestion> 
     if !finding.doubts.is_empty() {
         let doubts = finding.doubts.iter().map(|doubt| {
             let checked = place.marking("I have checked this, and the code is right", &doubt.mark);
-            place.question(&checked.line.clone(), &doubt.why, [checked].into_iter().chain(dismissal.clone()).collect())
+            // Nobody can accept a changed result without knowing the change and its rule.
+            let why = match &finding.evidence {
+                Some(evidence) if consumer.standing() == UseStanding::Differs => format!("{}: {evidence}", doubt.why),
+                _ => doubt.why.clone(),
+            };
+            place.question(&checked.line.clone(), &why, [checked].into_iter().chain(dismissal.clone()).collect())
         });
         return doubts.collect();
     }
@@ -51,14 +56,16 @@ fn of_use(finding: &Finding, moving: &BTreeSet<TableName>) -> Vec<CodeQuestion> 
         return vec![place.question(&dismissal.line.clone(), &consumer.note, vec![dismissal])];
     }
     let why = match consumer.state {
+        // Its table may still lack a plan, and no rule or agent has tried the edit.
+        _ if !moving.contains(&consumer.table) => return Vec::new(),
         _ if consumer.standing() == UseStanding::Differs => {
             format!("it gives another result: {}", finding.evidence.as_deref().unwrap_or_default())
         }
-        ConsumerState::NeedsEdit if moving.contains(&consumer.table) => {
+        ConsumerState::NeedsEdit => {
             format!("Skein cannot push its edit, which `skein consumers rewrite` makes: {}", consumer.note)
         }
         ConsumerState::NeedsPerson => consumer.note.clone(),
-        ConsumerState::NeedsEdit | ConsumerState::Moved | ConsumerState::Fine => return Vec::new(),
+        ConsumerState::Moved | ConsumerState::Fine => return Vec::new(),
     };
     let subject = format!("{} {} {}", consumer.file, consumer.table, finding.fingerprint);
     vec![place.question(&subject, &why, Vec::new())]

@@ -160,6 +160,14 @@ fn only_moving_tables_are_edited_on_the_policys_branch_and_a_scan_pushes_nothing
 }
 
 #[test]
+fn nobody_is_asked_to_change_code_before_its_table_moves() {
+    let remote = Remote::with("echo 'MSCK REPAIR TABLE music.towns' >a.sql");
+    let early = DeliveryRequest { moving: [TableName::new("music", "people")].into(), ..request() };
+    assert_eq!(remote.prepare(&early).questions, []);
+    assert_eq!(remote.prepare(&request()).questions.len(), 1);
+}
+
+#[test]
 fn answers_settle_engines_doubts_mentions_and_unread_parts_also_below_another_engines_file() {
     for folder in [".", "sub"] {
         let remote = Remote::with(&format!(
