@@ -5,6 +5,7 @@
 
 mod cli;
 mod clouds;
+mod gitea;
 mod node;
 mod playbook;
 mod programs;
@@ -18,6 +19,7 @@ use std::time::{Duration, Instant};
 
 pub use cli::Cli;
 pub use clouds::{NO_CLOUDS, without_clouds};
+pub use gitea::Gitea;
 pub use node::{Node, Options, configuration, free_address};
 pub use playbook::Playbook;
 pub use programs::{Answer, Program, run};

@@ -156,6 +156,9 @@ def start_metastore(folder: Path, port: int) -> subprocess.Popen:
         "hive.metastore.warehouse.dir": f"{folder}/warehouse",
         "hive.metastore.server.min.threads": "4",
         "datanucleus.connectionPoolingType": "dbcp",
+        # Only on Derby, a lock call waits for a connection while it holds a global mutex. The default of ten connections then
+        # deadlocks when a cut-over hands over twenty tables at once.
+        "datanucleus.connectionPool.maxPoolSize": "100",
         "hive.async.log.enabled": "false",
     }
     lines = [f"<property><name>{name}</name><value>{value}</value></property>" for name, value in properties.items()]

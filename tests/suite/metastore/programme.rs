@@ -1,5 +1,6 @@
 //! A programme within one metastore: its playbook on Spark in New York, and a table that its job rebuilds.
 
+mod background;
 mod printed_path;
 
 use std::fs;

@@ -8,42 +8,21 @@ use skein_decisions::consumers::{ForgeFailure, NewPull};
 use skein_ledger::consumers::PullState;
 use skein_model::connection::{ForgeConnection, ForgeKind};
 use skein_model::secret::Secret;
-use skein_tests::{Node, Service, sized};
+use skein_tests::{Gitea, Node, sized};
 
 use super::{WRITER, await_writers, migrated, shell};
 
-static GITEA: LazyLock<Service> = LazyLock::new(|| Service::start("gitea"));
+static GITEA: LazyLock<Gitea> = LazyLock::new(Gitea::start);
 
 fn call(method: &str, path: &str, body: &Value) -> Value {
-    let request = ureq::http::Request::builder().method(method).uri(format!("{}/api/v1/{path}", GITEA.text("url")));
-    let request = request
-        .header("authorization", format!("token {}", GITEA.text("token")))
-        .header("content-type", "application/json");
-    ureq::run(request.body(body.to_string()).expect("it is a request"))
-        .map_or_else(|error| json!(error.to_string()), |mut answer| answer.body_mut().read_json().unwrap_or_default())
-}
-
-fn commit(repository: &str, branch: &str, file: &str, text: &str) {
-    use base64::Engine;
-    let content = base64::engine::general_purpose::STANDARD.encode(text);
-    let answer = call(
-        "POST",
-        &format!("repos/team/{repository}/contents/{file}"),
-        &json!({ "content": content, "branch": branch }),
-    );
-    assert!(answer["commit"].is_object(), "{answer}");
+    GITEA.call(method, path, body)
 }
 
 /// Makes repositories with a writer, and gives their URLs at `front`.
 fn repositories(front: &str, prefix: &str, count: usize) -> String {
     let url = |number: usize| {
-        let created = call(
-            "POST",
-            "user/repos",
-            &json!({ "name": format!("{prefix}{number}"), "private": true, "auto_init": true, "default_branch": "trunk" }),
-        );
-        assert!(created["id"].is_number(), "{created}");
-        commit(&format!("{prefix}{number}"), "trunk", "load.sql", WRITER);
+        GITEA.create(&format!("{prefix}{number}"));
+        GITEA.commit(&format!("{prefix}{number}"), "trunk", "load.sql", WRITER);
         format!("{}/team/{prefix}{number}.git", GITEA.text(front))
     };
     (0..count).map(url).collect::<Vec<_>>().join(" ")
@@ -59,13 +38,7 @@ fn deliver(node: &Node, forge: &str, urls: &str) -> Vec<Value> {
     );
     let answer = shell(node, folder.path(), &format!("{wrapper} && {command}")).ended_with(0);
     let read = |path: std::path::PathBuf| std::fs::read_to_string(path).expect("it was written");
-    for text in [
-        &answer.stdout,
-        &answer.stderr,
-        &node.log(),
-        &read(folder.path().join("arguments")),
-        &read(GITEA.folder().join("gitea.log")),
-    ] {
+    for text in [&answer.stdout, &answer.stderr, &node.log(), &read(folder.path().join("arguments")), &GITEA.log()] {
         assert!(!text.contains(token) && !text.contains("Basic "), "{text}");
     }
     answer.json().as_array().expect("it is a list").iter().map(|row| row["done"].clone()).collect()
@@ -83,8 +56,8 @@ fn each_repository_gets_one_pull_request_and_its_merge_shows_with_the_table() {
         call("POST", "repos/team/jobs0/pulls/1/merge", &json!({ "Do": "squash", "delete_branch_after_merge": true }))
     };
     skein_tests::until("Gitea has checked the pull request", || merge().is_null().then_some(()));
-    commit("jobs1", "trunk", "read.sql", "SELECT song FROM music.plays");
-    commit("jobs2", "skein/music", "own.sql", "SELECT 1");
+    GITEA.commit("jobs1", "trunk", "read.sql", "SELECT song FROM music.plays");
+    GITEA.commit("jobs2", "skein/music", "own.sql", "SELECT 1");
     assert_eq!(deliver(&node, "gitea", &urls)[..3], ["nothingToEdit", "updated", "leftToPeople"]);
     for number in 0..count {
         let pulls = call("GET", &format!("repos/team/jobs{number}/pulls?state=all"), &Value::Null);
@@ -108,7 +81,7 @@ fn a_pull_request_is_a_draft_except_while_its_tables_are_cut_over_and_its_branch
             call("GET", &format!("repos/team/draft-{forge}0/pulls/1"), &Value::Null)["draft"] == true
         })
     };
-    commit("draft-gitea0", "trunk", "repair.sql", "MSCK REPAIR TABLE music.plays");
+    GITEA.commit("draft-gitea0", "trunk", "repair.sql", "MSCK REPAIR TABLE music.plays");
     assert_eq!(drafts(), [true; 3]);
     let dry_run = || node.cli.run(&["cutover", "--policy", "music", "--dry-run"]);
     assert!(dry_run().ended_with(1).stdout.contains("repair.sql"));
@@ -184,7 +157,7 @@ fn github_and_gitlab_are_asked_in_their_own_words() {
     for forge in ["github", "gitlab"] {
         let url = repositories("front", forge, 1);
         assert_eq!([deliver(&node, forge, &url), deliver(&node, forge, &url)], [["opened"], ["unchanged"]]);
-        commit(&format!("{forge}0"), "trunk", "read.sql", "SELECT song FROM music.plays");
+        GITEA.commit(&format!("{forge}0"), "trunk", "read.sql", "SELECT song FROM music.plays");
         assert_eq!(deliver(&node, forge, &url), ["updated"]);
         call("PATCH", &format!("repos/team/{forge}0/pulls/1"), &json!({ "state": "closed" }));
         assert_eq!(deliver(&node, forge, &url), ["leftToPeople"]);
@@ -218,7 +191,7 @@ fn author_branch_message_and_signature_are_those_that_push_rules_demand() {
     assert_eq!(made["committer"]["email"], "team@example.org");
     assert!(made["message"].as_str().unwrap().starts_with("DATA-7: Move\n\nSkein-Edits: music "), "{made}");
     assert!(made["verification"]["signature"].as_str().unwrap().contains("SSH SIGNATURE"), "{made}");
-    commit("ruled0", "feature/DATA-7", "own.sql", "SELECT 1");
+    GITEA.commit("ruled0", "feature/DATA-7", "own.sql", "SELECT 1");
     assert_eq!(done(""), "leftToPeople");
     assert!(run("--branch trunk").ended_with(1).stderr.contains("default branch"));
 }
