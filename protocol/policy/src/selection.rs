@@ -188,7 +188,7 @@ impl Source {
 /// The window of a stored policy.
 #[must_use]
 pub fn window_of_document(document: &str) -> Option<String> {
-    let window: String = crate::document::stored_part(document, "/spec/source/partitions")?;
+    let window: String = crate::yaml::stored::stored_part(document, "/spec/source/partitions")?;
     Some(window.trim().to_owned())
 }
 

@@ -99,7 +99,7 @@ impl Repositories {
 /// The repositories of a stored policy.
 #[must_use]
 pub fn repositories_of_document(document: &str) -> Option<Repositories> {
-    crate::document::stored_part(document, "/spec/repositories")
+    crate::yaml::stored::stored_part(document, "/spec/repositories")
 }
 
 fn poll_interval() -> TimeLimit {

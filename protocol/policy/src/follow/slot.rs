@@ -89,7 +89,7 @@ impl Slot {
 /// The slot of a stored policy.
 #[must_use]
 pub fn slot_of_document(document: &str) -> Option<Slot> {
-    crate::document::stored_part(document, "/spec/cutover/slot")
+    crate::yaml::stored::stored_part(document, "/spec/cutover/slot")
 }
 
 /// A time on a 24-hour clock.

@@ -10,5 +10,6 @@ pub(super) mod mismatch;
 pub(crate) mod names;
 pub(crate) mod scalar;
 pub(crate) mod section;
+pub(crate) mod stored;
 pub(crate) mod tree;
 pub(crate) mod values;
