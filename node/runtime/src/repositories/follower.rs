@@ -25,8 +25,6 @@ use tokio::time::{sleep, timeout};
 use super::FollowerContext;
 use crate::core::{ACTOR, Core, recording};
 
-/// Closing a pull request moves no head, so one poll in this many also reads the pull request.
-const POLLS_PER_PULL_CHECK: u32 = 10;
 /// The longest wait that a forge can ask for.
 const LONGEST_WAIT: Duration = Duration::from_hours(1);
 
@@ -77,14 +75,13 @@ pub(super) struct Follower {
     refused: Option<RefusedAttempt>,
     /// The draft state that the forge was last given.
     draft: Option<bool>,
-    polls_since_pull_check: u32,
     /// The agent's last task, even if that scan was never recorded.
     agent_tried: Option<Hash256>,
 }
 
 impl Follower {
     pub(super) fn new(context: Arc<FollowerContext>, policy: PolicyName, name: String) -> Self {
-        Self { context, policy, name, refused: None, draft: None, polls_since_pull_check: 0, agent_tried: None }
+        Self { context, policy, name, refused: None, draft: None, agent_tried: None }
     }
 
     /// Polls until the repository is no longer to be followed.
@@ -159,23 +156,21 @@ impl Follower {
         Ok((step, heads))
     }
 
-    /// Whether people have closed, reopened or merged the pull request. The same request sets its draft state.
+    /// Whether people have closed or reopened the pull request, which moves no head. An idle poll must cost one request, so this is
+    /// asked only when the draft state is set. Every step of a cut-over before its stop does that.
     async fn has_pull_changed(&mut self, assignment: &Assignment) -> Result<bool, ForgeFailure> {
         let Some(reading) = &assignment.followed.reading else { return Ok(false) };
         let Some(recorded) = reading.pull.as_ref().filter(|pull| pull.state != PullState::Merged) else {
             return Ok(false);
         };
         let is_draft = assignment.is_draft || reading.refusal.is_some();
-        let draft = (self.draft != Some(is_draft)).then_some(is_draft);
-        self.polls_since_pull_check = self.polls_since_pull_check.saturating_add(1);
-        if draft.is_none() && self.polls_since_pull_check < POLLS_PER_PULL_CHECK {
+        if self.draft == Some(is_draft) {
             return Ok(false);
         }
-        let status = self.context.forges.pull(&assignment.remote(), &assignment.inputs.branch, draft).await?;
+        let status = self.context.forges.pull(&assignment.remote(), &assignment.inputs.branch, Some(is_draft)).await?;
         let has_changed = status.is_none_or(|status| status.pull != *recorded);
-        self.draft = Some(is_draft);
         // The next poll finds a change again if its scan fails.
-        self.polls_since_pull_check = if has_changed { POLLS_PER_PULL_CHECK } else { 0 };
+        self.draft = if has_changed { None } else { Some(is_draft) };
         Ok(has_changed)
     }
 
@@ -208,7 +203,6 @@ impl Follower {
         prepared.agent_tried = prepared.agent_tried.or(self.agent_tried);
         self.agent_tried = prepared.agent_tried;
         self.draft = Some(request.is_draft);
-        self.polls_since_pull_check = 0;
 
         if let Some(pull) = prepared.to_open.take() {
             // A cut-over may have moved on during the scan. The next poll then begins again.

@@ -30,9 +30,7 @@ fn a_poll_without_a_change_is_one_request_and_no_entry() {
         let calls = shop.forge.calls().split_off(earlier_calls);
         let count = |kind| calls.iter().filter(|(call, repository)| *call == kind && repository == ETL).count();
         assert!((29..=30).contains(&count(ForgeCall::Heads)), "{calls:?}");
-        // Closing a pull request moves no head, so every tenth poll reads that too.
-        assert!(count(ForgeCall::Pull) <= 3, "{calls:?}");
-        assert!(calls.iter().all(|(call, _)| matches!(call, ForgeCall::Heads | ForgeCall::Pull)), "{calls:?}");
+        assert!(calls.iter().all(|(call, _)| *call == ForgeCall::Heads), "{calls:?}");
         assert_eq!(turn(&shop, ETL), earlier_turn);
     });
 }
@@ -59,16 +57,18 @@ fn an_outage_is_recorded_once_and_ends_by_itself() {
 }
 
 #[test]
-fn a_pull_request_that_people_close_or_merge_is_noticed() {
+fn a_merge_is_noticed_at_the_next_poll_and_a_closed_pull_request_at_the_request_of_a_cutover() {
     simulate(async {
         let shop = Shop::start("").await;
         let reviewed = || shop.site.node.read(|state| state.reviewed_commits(&"p".into()));
         let closed = reviewed()[ETL].clone();
         shop.forge.close_by_hand(ETL);
         assert!(shop.forge.merge_by_hand(REPORTS));
-        sleep(12 * POLL).await;
-        assert_ne!(reviewed().get(ETL), Some(&closed));
+        sleep(2 * POLL).await;
         assert_eq!(reviewed().get(REPORTS), None);
+        shop.site.post("/v1/cutovers", json!({ "migrations": shop.all_tables() }).to_string()).await;
+        sleep(POLL).await;
+        assert_ne!(reviewed().get(ETL), Some(&closed));
     });
 }
 
@@ -89,7 +89,7 @@ fn two_hundred_repositories_get_one_pull_request_each_and_are_then_only_polled()
         let earlier = shop.forge.calls().len();
         sleep(3 * POLL).await;
         let calls = shop.forge.calls().split_off(earlier);
-        assert!(calls.iter().all(|(call, _)| matches!(call, ForgeCall::Heads | ForgeCall::Pull)), "{calls:?}");
+        assert!(calls.iter().all(|(call, _)| *call == ForgeCall::Heads), "{calls:?}");
         assert!(calls.len() >= 2 * names.len());
     });
 }
