@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use skein_model::inspection::CarriableChunks;
 use skein_model::note::WorkNote;
 use skein_model::plan::carried::{CarryLimits, largest_held_group, takes_source_groups};
-use skein_model::plan::pack::PackMode;
 use skein_model::plan::{Origin, Plan, SparkRole};
 use skein_model::round::Partition;
 use skein_model::types::DataType;
@@ -33,9 +32,7 @@ pub(crate) fn note(plan: &Plan, policy: &Policy, chunks: &CarriableChunks) -> Op
 
 /// Whether Skein's batches write the rows straight into data files.
 fn writes_rows_in_order(plan: &Plan) -> bool {
-    let mut packs = plan.stages.iter().flat_map(|stage| &stage.batches).filter_map(|batch| batch.pack);
     plan.strategy.adopting_batches == 0
-        && !packs.any(|pack| pack.mode == PackMode::Regroup)
         && plan.strategy.spark_role() != Some(SparkRole::Writes)
         && takes_source_groups(&plan.target)
         && (shared_keys(plan).is_some() || is_partitioned_by_keys(plan))
@@ -147,10 +144,17 @@ mod tests {
         {
             assert_eq!(sentence(&format!("  target: {{ connection: lake, {target} }}\n"), &table), None, "{target}");
         }
-        let by_month = "  schema: { cast: [{ column: dt, type: date }] }\n  \
-                        target: { connection: lake, partitioning: [{ column: dt, transform: month }] }\n";
-        assert_eq!(sentence(by_month, &table), None);
         assert_eq!(sentence("  strategy: adopt\n", &table), None);
         assert_eq!(sentence("", &samples::inspection()), None);
+    }
+
+    #[test]
+    fn days_that_are_joined_into_months_are_regrouped_and_so_not_carried() {
+        let spec = "  schema: { cast: [{ column: dt, type: date }] }\n  \
+                    target: { connection: lake, partitioning: [{ column: dt, transform: month }] }\n";
+        let Planned::Ready(mut plan) = samples::planned(spec, &table(&[1_000_000])) else { panic!("it is refused") };
+        crate::layout::arrange(&mut plan, &skein_model::pages::Granularity::default());
+        assert!(plan.packs());
+        assert!(!plan.notes.iter().any(|note| matches!(note.kind(), NoteKind::Work(WorkNote::CarriedShare { .. }))));
     }
 }

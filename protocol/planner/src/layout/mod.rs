@@ -62,6 +62,10 @@ pub fn arrange(plan: &mut Plan, sizes: &Granularity) {
         }
         shuffles::add_shuffles(plan, sizes);
         ties::add_stages(plan, sizes);
+        if units.iter().any(|unit| unit.mode == PackMode::Regroup) {
+            // Regrouped rows are all encoded again.
+            plan.notes.retain(|kind| !matches!(kind, NoteKind::Work(WorkNote::CarriedShare { .. })));
+        }
         if units.iter().any(|unit| unit.mode != PackMode::Keep) {
             add_packing(plan, units, sizes);
         }
