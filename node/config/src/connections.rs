@@ -109,6 +109,7 @@ fn rules(connection: &mut Value, at: &str, errors: &mut ConfigErrors) -> Option<
     if own.get("access").is_some_and(Value::is_null) {
         errors.add(format!("{at}.access"), "it is empty", "write rules, or [] to allow no team anything");
     }
+    let rules: ConnectionRules = section(own.clone().into(), at, errors)?;
     let is_forge = keys.get("kind").and_then(Value::as_str).is_some_and(|kind| FORGE_KINDS.contains(&kind));
     let (needed, foreign) = if is_forge { ("repositories", "tables") } else { ("tables", "repositories") };
     for (index, rule) in own.get("access").and_then(Value::as_array).into_iter().flatten().enumerate() {
@@ -120,7 +121,6 @@ fn rules(connection: &mut Value, at: &str, errors: &mut ConfigErrors) -> Option<
     if is_forge && own.contains_key("cutover") {
         errors.add(format!("{at}.cutover"), "a forge has no tables to cut over", "set it on the source's connection");
     }
-    let rules: ConnectionRules = section(own.into(), at, errors)?;
     for (index, rule) in rules.access.iter().flatten().enumerate() {
         for pattern in rule.repositories.iter().filter(|pattern| !is_repository_pattern(pattern)) {
             let why = format!("{pattern:?} is not a pattern of repositories");
