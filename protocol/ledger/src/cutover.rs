@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
-use skein_model::problem::Problem;
+use skein_model::problem::{Code, Problem};
 use skein_policy::{Approval, CutoverRules, StopWriters};
 
 use crate::repositories::ReviewedCommit;
@@ -304,6 +304,10 @@ impl Cutover {
         match self.step {
             S::Verify | S::Stop | S::Merge | S::Switch | S::Resume | S::MergeBack | S::SwitchBack => {
                 self.problem.as_ref()
+            }
+            // The forge holds the hand-over up. A late writer's problem has another code, and only explains the new proof.
+            S::LastRound | S::Quiet | S::Proof => {
+                self.problem.as_ref().filter(|problem| problem.code == Code::CutoverFailed)
             }
             _ => None,
         }

@@ -86,6 +86,22 @@ fn a_new_head_while_the_writers_are_stopped_lets_them_go_on() {
 }
 
 #[test]
+fn a_check_that_fails_while_the_writers_are_stopped_is_in_the_teams_inbox() {
+    simulate(async {
+        let shop = Shop::approved().await;
+        shop.skip_to(2);
+        shop.reach(1, CutoverStep::Quiet).await;
+        shop.forge.set_failing_checks(REPORTS, true);
+        shop.until("the inbox names the check", async || shop.inbox().await.contains("`build`")).await;
+        assert_names(&shop.inbox().await, &[r#""isMine":true"#]);
+        assert_eq!(shop.forge.writer_actions(), ["stop"]);
+
+        shop.forge.heal();
+        shop.finish(1).await;
+    });
+}
+
+#[test]
 fn an_unrelated_commit_keeps_the_approval() {
     for is_stopped in [false, true] {
         simulate(async {
@@ -116,6 +132,7 @@ fn failing_checks_or_an_outage_stop_no_writer_and_the_missed_slot_says_why() {
             shop.skip_to(3);
             sleep(A_WHILE).await;
             assert_names(&shop.cutover(1).await["problem"].to_string(), &[words]);
+            assert_names(&shop.inbox().await, &[r#""isMine":true"#]);
 
             shop.forge.heal();
             sleep(4 * A_WHILE).await;

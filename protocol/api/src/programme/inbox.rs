@@ -322,7 +322,7 @@ fn summary_of_cutover(judged: &Judgement<'_>, cutover: &Cutover) -> String {
             None => "waits for an approval".to_owned(),
         },
         (_, Some(cause)) if matches!(cutover.step, CutoverStep::Merge | CutoverStep::MergeBack) => {
-            format!("keeps its writers stopped until its pull requests are merged: {cause}")
+            format!("needs its writers to be stopped until its pull requests are merged: {cause}")
         }
         (Condition::CutoverConfirmation, _) => "waits until its writers are stopped".to_owned(),
         (_, Some(cause)) => format!("is held up: {cause}"),

@@ -139,16 +139,17 @@ pub fn setback(cutover: &Cutover, findings: &[(String, PullFinding)], now: u64) 
     if let Some(finding) = unapproved.filter(|_| cutover.step < CutoverStep::HandOver) {
         return Some(after_unapproved_change(cutover, in_words(finding)));
     }
+    let command = format!("skein cutover --policy {}", cutover.policy);
     let next = match cutover.step {
-        CutoverStep::Merge => {
+        CutoverStep::Merge => format!(
             "keep the writers stopped. The cut-over goes on once these pull requests are merged at their approved commits. If you \
-             put the code in place in another way, run `skein cutover --confirm`. To go back, run `skein cutover --revert`"
-        }
-        CutoverStep::MergeBack => {
-            "keep the writers stopped, and merge the opposite pull requests. If you restore the old code in another way, run \
-             `skein cutover --confirm`"
-        }
-        _ => "remove the cause, and Skein checks again by itself",
+             put the code in place in another way, run `{command} --confirm`. To go back, run `{command} --revert`"
+        ),
+        CutoverStep::MergeBack => format!(
+            "keep the writers stopped, undo any later commit that uses the new tables, and merge the opposite pull requests. If \
+             you restore the old code in another way, run `{command} --confirm`"
+        ),
+        _ => "remove the cause, and Skein checks again by itself".to_owned(),
     };
     let why = NameList::first(NAMED_PLACES, &Vec::from_iter(findings.iter().map(in_words))).to_string();
     let step = if has_old_proof(cutover, now) { CutoverStep::LastRound } else { cutover.step };

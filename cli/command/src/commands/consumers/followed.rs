@@ -50,7 +50,7 @@ pub(crate) fn question_text(policy: &str, repository: &str, question: &CodeQuest
     let CodeQuestion { id, file, line, why, choices, .. } = question;
     let mut text = output::fitted(&format!("\n{}\n", output::one_line(&format!("{repository}: {file}:{line}: {why}"))));
     if choices.is_empty() {
-        text += "  Only a change of the code settles this. Commit it to the pull request, or to the base branch.\n";
+        text += "  Only a change of the code settles this. Commit it to the pull request, so that it runs only after the cut-over.\n";
     }
     for (number, choice) in (1..).zip(choices) {
         let words = ["consumers", "answer", repository, id, &format!("{number}"), "--policy", policy];

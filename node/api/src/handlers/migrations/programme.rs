@@ -59,8 +59,12 @@ fn seen<'a>(state: &'a LedgerState, caller: &Caller) -> Vec<&'a PolicyRecord> {
 
 fn is_mine(state: &LedgerState, caller: &Caller, item: &InboxItem) -> bool {
     if let Some(cutover) = item.cutover.and_then(|number| state.cutovers().get(&number)) {
-        return cutovers::check(state, caller, cutover, cutover.waits_for().unwrap_or(CutoverDecision::Confirm))
-            .is_ok();
+        let may = |decision| cutovers::check(state, caller, cutover, decision).is_ok();
+        return match cutover.waits_for() {
+            Some(decision) => may(decision),
+            // A failing check or a missing review is for the team to settle, although there is nothing to confirm.
+            None => may(CutoverDecision::Confirm) || !cutover.commits.is_empty() && may(CutoverDecision::Abort),
+        };
     }
     if item.waits_for_forge() {
         return false;
