@@ -18,7 +18,7 @@ export function Question({ policy, team, repository, question }: Props): JSX.Ele
   return (
     <>
       {description}
-      {question.choices.length === 0 && <Detail>Only a commit to {repository} can settle this.</Detail>}
+      {question.choices.length === 0 && <Detail>Only a commit to the pull request can settle this.</Detail>}
       {mayAnswer && (
         <div className={styles.wrap}>
           {question.choices.map(({ label, line }, choice) => (

@@ -48,7 +48,7 @@ pub(crate) fn question(visitor: &Visitor, item: &InboxItem, asked: &InboxQuestio
     let InboxQuestion { repository, question } = asked;
     html! {
         div.reason { (describe(question)) }
-        @if question.choices.is_empty() { div.reason { "Only a commit to " (repository) " can settle this." } }
+        @if question.choices.is_empty() { div.reason { "Only a commit to the pull request can settle this." } }
         @else if visitor.may_in(&item.team, Permission::Operate) {
             form.reason.row method="post" action={ (policy_address(&item.policy)) "/answers" } {
                 (visitor.csrf_input())
