@@ -46,7 +46,7 @@ WITHOUT_ROWS = {
     "POST": """
         /v1/actions /v1/connections/{name}/usage /v1/cutovers/{number}/decision /v1/decisions /v1/detach /v1/fleet/tokens /v1/follow /v1/late
         /v1/messages/test /v1/migrations/{id}/anomalies /v1/nodes/{id}/drain /v1/policies/{name}/consumers /v1/policies/{name}/rewrites
-        /v1/policies/{name}/answers
+        /v1/policies/{name}/answers /console/policies/{name}/answers
         /v1/policies/{name}/accept /v1/proposals/{number}/accept /v1/proposals/{number}/dismiss
         /v1/outlines /v1/quarantine/discard /v1/quarantine/replay /v1/retire /v1/retire/results /v1/revert
         /v1/sign-in/device /v1/sign-in/device/poll /v1/sign-in/logout /v1/sign-out /v1/sync /v1/tokens /v1/unchanged /v1/unfollow /v1/verify /v1/views
