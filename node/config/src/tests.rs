@@ -273,7 +273,7 @@ fn each_wrong_key_is_named_with_its_line_and_causes_no_further_error() {
         "line 4: node.lisen: the key `lisen` is unknown here. did you mean `listen`?",
         "line 8: connections.a.warehouse: a string is expected, and this is a list.",
         "line 9: connections.b.access[0].tabels: the key `tabels` is unknown here. did you mean `tables`?",
-        "line 9: connections.b.access[0].tables: the key `tables` is missing.",
+        "line 9: connections.b.access[0]: a rule of this kind of connection needs `tables`",
         "line 9: connections.b.storage: az://c names no storage account.",
     ];
     assert!(
