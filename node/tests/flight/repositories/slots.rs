@@ -205,7 +205,7 @@ fn a_scan_that_is_recorded_during_a_confirmation_can_refuse_it() {
 fn another_node_asks_the_forge_if_the_leader_lacks_its_connection() {
     simulate(async {
         let company = Company::with(3, |number, config| {
-            if number == 1 {
+            if number > 0 {
                 config.connections.insert("git".into(), forge::connection());
                 config.connection_rules.insert("git".into(), forge::access());
             }
