@@ -55,7 +55,7 @@ async function submit({ page }, dataset) {
   await page.getByRole('checkbox', { name: `Select ${dataset}` }).check();
   await page.getByRole('button', { name: 'Next: Rules' }).click();
   await page.getByRole('heading', { name: 'New migration' }).waitFor();
-  await page.getByText('required checks, quiet time and probation').click();
+  await page.getByText('required checks, quiet time, probation and time slot').click();
   assert.match(await page.getByLabel('Required before a cut-over').inputValue(), /writersMoved/);
   await page.getByLabel('Probation').fill('7d');
   await page.getByRole('button', { name: 'Next: Plan and submit' }).click();
