@@ -15,7 +15,7 @@ What became of a policy's tables in January, for a spreadsheet:
 /// Shown below the help of `bundle`.
 pub(crate) const BUNDLE_EXAMPLES: &str = "  skein bundle --policy playlists-to-iceberg
   tar xzf skein-playlists-to-iceberg.tar.gz && skein-playlists-to-iceberg/check.sh
-README.md in the archive says what it proves, and how somebody without Skein checks it.";
+README.md in the archive says what it proves, and how an auditor checks it without Skein.";
 
 /// One migration, or many.
 #[derive(Debug, Clone, Args)]

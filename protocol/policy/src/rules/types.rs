@@ -9,7 +9,7 @@ keys! {
     TypeRules {
         optional {
             /// How `char(n)` becomes `string`. By default the padding is trimmed, except with the strategies `copy` and
-            /// `adopt`, in tables that release 0.6 or earlier published, and if the version in force keeps it.
+            /// `adopt`, in tables that were published with their padding, and if the version in force keeps it.
             "char" as "char" => char: CharRule,
         }
         defaults {
