@@ -243,7 +243,7 @@ pub(super) fn named(entry: &Entry) -> Vec<MigrationId> {
     match entry {
         Entry::Approved { items, .. } | Entry::Rejected { items, .. } => items.iter().map(|(id, _)| *id).collect(),
         Entry::Requested { migrations, .. }
-        | Entry::SyncRequested { migrations }
+        | Entry::SyncRequested { migrations, .. }
         | Entry::TaskRequested { migrations, .. }
         | Entry::RevertRequested { migrations, .. }
         | Entry::CutoverRequested { migrations, .. }

@@ -128,10 +128,10 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> (u64, Option
     let mut pause = None;
     match &decided {
         Next::Wait => {}
-        Next::Sync(tables) => record(Entry::SyncRequested { migrations: tables.clone() }).await,
+        Next::Sync(tables) => record(Entry::SyncRequested { migrations: tables.clone(), only_settled: false }).await,
         // The command follows at once, and the sources may have changed during a long verification.
         Next::Go(CutoverStep::Stop, _) if cutover.settings.has_command => {
-            match sync_tables(core, &migrations, COMMAND_LIMIT).await {
+            match sync_tables(core, &migrations, Writers::Running, COMMAND_LIMIT).await {
                 Ok(()) if is_wanted() => record(advanced(CutoverStep::Stop, None)).await,
                 Ok(()) => {}
                 Err(problem) => {
@@ -185,7 +185,7 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> (u64, Option
 async fn ask_forges(core: &Core, cutover: &Cutover, to: CutoverStep) -> Result<(), Duration> {
     forges::settle(core, cutover).await.map_err(|unsettled| unsettled.pause)?;
     if to == CutoverStep::Stop && cutover.settings.has_command {
-        if let Err(problem) = sync_tables(core, &cutover.tables, COMMAND_LIMIT).await {
+        if let Err(problem) = sync_tables(core, &cutover.tables, Writers::Running, COMMAND_LIMIT).await {
             tracing::warn!(cutover = cutover.number, %problem, "its tables were not synced; it is decided again");
             return Err(forges::PAUSE);
         }
@@ -195,13 +195,28 @@ async fn ask_forges(core: &Core, cutover: &Cutover, to: CutoverStep) -> Result<(
     Ok(())
 }
 
+/// The state of the jobs that write the sources.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Writers {
+    /// A partition that has not settled may be half-written.
+    Running,
+    /// Every partition is complete.
+    Stopped,
+}
+
 /// Syncs tables, so that the ledger knows their sources as they are now. It returns once each has caught up or cannot go on, and
 /// after `limit` at the latest.
 ///
 /// # Errors
 /// When the ledger does not take the request.
-pub async fn sync_tables(core: &Core, tables: &[MigrationId], limit: Duration) -> Result<(), Problem> {
-    core.record(Entry::SyncRequested { migrations: tables.to_vec() }).await?;
+pub async fn sync_tables(
+    core: &Core,
+    tables: &[MigrationId],
+    writers: Writers,
+    limit: Duration,
+) -> Result<(), Problem> {
+    core.record(Entry::SyncRequested { migrations: tables.to_vec(), only_settled: writers == Writers::Running })
+        .await?;
     let is_syncing = |state: &State, table: &Migration| {
         let is_open = table.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
         is_open && table.phase == Phase::Committed && state.outage_of(table).is_none()

@@ -113,7 +113,7 @@ fn entry_of(state: &State, verb: Verb, table: &Migration) -> Entry {
     match (verb, verb.action(), verb.task()) {
         (_, Some(action), _) => Entry::Requested { migrations, request: action.into(), reason },
         (_, _, Some(task)) => Entry::TaskRequested { migrations, task, reason },
-        (Verb::Sync, ..) => Entry::SyncRequested { migrations },
+        (Verb::Sync, ..) => Entry::SyncRequested { migrations, only_settled: false },
         (Verb::CutOver, ..) => Entry::CutoverRequested { migrations, settings: CutoverSettings::default(), reason },
         (Verb::Revert, ..) => {
             // Tables that share pull requests go back only together, and the console's button names them all.

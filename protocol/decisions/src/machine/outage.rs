@@ -150,7 +150,7 @@ mod tests {
         scenario.commit(id);
         let mut plan = *scenario.migration(id).plan.clone().unwrap();
         scenario.fact(Entry::Collected { fence: scenario.fence(id), files: 0, bytes: 0 });
-        scenario.fact(Entry::SyncRequested { migrations: vec![id] });
+        scenario.fact(Entry::SyncRequested { migrations: vec![id], only_settled: false });
         let fence = scenario.fence(id);
         scenario.fact(Entry::PreparationStarted(vec![fence]));
         let question = Some("partitions are gone".to_owned());

@@ -142,7 +142,7 @@ impl Shop {
     fn begin_round(&mut self, has_new_rules: bool) {
         let id = self.tables[0];
         let mut plan = *self.scenario.migration(id).plan.clone().unwrap();
-        self.scenario.fact(Entry::SyncRequested { migrations: vec![id] });
+        self.scenario.fact(Entry::SyncRequested { migrations: vec![id], only_settled: false });
         let fence = self.scenario.fence(id);
         self.scenario.fact(Entry::PreparationStarted(vec![fence]));
         plan.hash = Hash256::of(&self.scenario.entries.to_le_bytes());

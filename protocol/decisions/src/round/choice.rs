@@ -101,13 +101,22 @@ impl RoundPlanner {
         );
         differing.retain(|partition, _| !held.contains(partition));
         let jobs = RunningJobs::of(listing, &follow, self.now);
+        let mut unsettled = BTreeSet::new();
+        if self.awaits_settling {
+            // The listing ends after `now`. A time that is further ahead says nothing about a file's age.
+            let recent = self.now.saturating_sub(follow.settle.millis()) + 1..self.now + follow.max_lag_millis();
+            let files = listing.files.iter().filter(|file| recent.contains(&(file.modified_nanos / 1_000_000)));
+            unsettled.extend(files.map(|file| file.partition));
+            // An overwrite begins by emptying its partition.
+            unsettled.extend(listing.emptied.iter().cloned());
+        }
         let is_ready = |partition: &Partition, fingerprint: Fingerprint| {
             let is_settled = self.settled.as_ref().map(|settled| settled.get(partition) == Some(&fingerprint));
             let is_written = jobs.hold(partition, fingerprint, is_settled.is_none()).is_some();
             if listing.is_atomic {
                 !self.is_late || is_settled == Some(true)
             } else {
-                is_settled.unwrap_or(true) && !is_written
+                is_settled.unwrap_or(!unsettled.contains(partition)) && !is_written
             }
         };
         let all = known.keys().chain(differing.keys());

@@ -77,6 +77,8 @@ pub struct RoundPlanner {
     pub is_always_recorded: bool,
     /// The partitions that the round may take, if they still have these fingerprints. A sync takes all that no job is writing.
     pub settled: Option<BTreeMap<Partition, Fingerprint>>,
+    /// Whether it is a sync that leaves the partitions which, by their files' times, have not settled.
+    pub awaits_settling: bool,
     /// Whether it copies late writes. It then takes only `settled`, even from a source whose writes are atomic.
     pub is_late: bool,
     /// Partitions that were behind when the round began.

@@ -41,6 +41,7 @@ fn upsert_with_rejects() -> (RoundPlanner, SourceListing) {
         last_rejects_field: 0,
         is_always_recorded: false,
         settled: None,
+        awaits_settling: false,
         is_late: false,
         behind: 0,
         broken: BTreeSet::new(),

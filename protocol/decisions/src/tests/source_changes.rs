@@ -146,6 +146,7 @@ fn planner_with_held_day(mut index: TableIndex) -> RoundPlanner {
         is_always_recorded: false,
         is_late: false,
         settled: None,
+        awaits_settling: false,
         behind: 0,
         broken: BTreeSet::new(),
         now: 0,

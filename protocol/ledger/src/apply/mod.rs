@@ -268,7 +268,9 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::RoundClosed { fence, recorded, behind } => {
             round_ends::closed(state, stamp, *fence, recorded.as_ref(), *behind)
         }
-        Entry::SyncRequested { migrations } => Ok(requests::sync_requested(state, stamp, migrations)),
+        Entry::SyncRequested { migrations, only_settled } => {
+            Ok(requests::sync_requested(state, stamp, migrations, *only_settled))
+        }
         Entry::IndexStored(fence, index) => rounds::index_stored(state, stamp, *fence, *index),
         Entry::LagChanged { fence, lag } => rounds::lag_changed(state, stamp, *fence, lag),
         Entry::Replanned { fence, batch, why } => progress::replanned(state, stamp, *fence, *batch, why),

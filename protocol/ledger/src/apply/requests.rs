@@ -229,12 +229,21 @@ pub(super) fn requested(
     })
 }
 
-pub(super) fn sync_requested(state: &mut State, stamp: Stamp<'_>, migrations: &[MigrationId]) -> Answer {
+pub(super) fn sync_requested(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    migrations: &[MigrationId],
+    only_settled: bool,
+) -> Answer {
     each(state, migrations, |state, id| {
         state.allows_sync(state.existing(*id)?)?;
         versions::deferred::repeat_sync_after_approval(state, *id);
         state.change(*id, stamp, |migration| {
-            rounds::request_sync(migration, stamp);
+            if only_settled {
+                rounds::request_settled_sync(migration, stamp);
+            } else {
+                rounds::request_sync(migration, stamp);
+            }
             None
         });
         rounds::open_if_requested(state, stamp, *id);

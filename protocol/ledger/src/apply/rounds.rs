@@ -47,11 +47,17 @@ pub(super) fn opened(state: &mut State, stamp: Stamp<'_>, fence: Fence, settled:
 }
 
 pub(super) fn request_sync(migration: &mut Migration, stamp: Stamp<'_>) {
+    request_settled_sync(migration, stamp);
+    migration.following.get_or_insert_default().settled_syncs = 0;
+}
+
+pub(super) fn request_settled_sync(migration: &mut Migration, stamp: Stamp<'_>) {
     if migration.task() != Some(&Task::Mask) {
         migration.mask_status = migration.mask_status.and(Some(MaskStatus::Due));
     }
     let following = migration.following.get_or_insert_default();
     following.syncs_requested += 1;
+    following.settled_syncs += 1;
     stamp.actor.clone_into(&mut following.requested_by);
 }
 

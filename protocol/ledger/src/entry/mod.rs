@@ -414,6 +414,8 @@ pub enum Entry {
     SyncRequested {
         /// Of which migrations.
         migrations: Vec<MigrationId>,
+        /// Whether writers may still be running, so that a followed table keeps to its `settle`.
+        only_settled: bool,
     },
     /// A poll found another lag than is recorded.
     LagChanged {

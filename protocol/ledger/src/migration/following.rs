@@ -42,6 +42,8 @@ pub struct Following {
     pub syncs_requested: u64,
     /// How many of them a round has answered.
     pub syncs_answered: u64,
+    /// How many of the newest requests in a row asked only for settled partitions.
+    pub settled_syncs: u64,
     /// Who requested the last sync or task.
     pub requested_by: String,
     /// The task that waits or runs.
@@ -71,6 +73,14 @@ pub struct Following {
     pub revert: Option<RevertOrder>,
     /// The only version that the present task may repair. Nobody has given up the rows of another one.
     pub repairable: Option<TargetVersion>,
+}
+
+impl Following {
+    /// Whether syncs are open, and all of them ask only for settled partitions.
+    #[must_use]
+    pub fn syncs_only_settled(&self) -> bool {
+        (1..=self.settled_syncs).contains(&self.syncs_requested.saturating_sub(self.syncs_answered))
+    }
 }
 
 /// Why a published table is left out.

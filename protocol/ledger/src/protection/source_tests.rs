@@ -105,7 +105,7 @@ impl Lake {
             self.0.request(id, Request::Cancel);
             self.0.fact(Entry::Collected { fence: self.0.fence(id), files: 0, bytes: 0 });
         }
-        self.0.fact(Entry::SyncRequested { migrations: vec![id] });
+        self.0.fact(Entry::SyncRequested { migrations: vec![id], only_settled: false });
         let source = source(policy, &[table]);
         let rules = RulesApproval { key: source.key, are_new, question: None, removal: None };
         self.plan(id, Some(source), Some(rules));

@@ -72,7 +72,11 @@ pub(crate) async fn sync(
 /// # Errors
 /// When the request names no migration or too many, or the ledger fails.
 pub async fn sync_on(api: &Api, caller: &Caller, request: SyncRequest) -> Result<ActionAnswer, ApiError> {
-    operate(api, caller, request.migrations, "the sync", |migrations| Entry::SyncRequested { migrations }).await
+    operate(api, caller, request.migrations, "the sync", |migrations| Entry::SyncRequested {
+        migrations,
+        only_settled: false,
+    })
+    .await
 }
 
 /// Those of the migrations that need neither a sync nor a quick verification. One that is not judged in time is not among them.

@@ -77,7 +77,8 @@ async fn sync_adopted(api: &Api, caller: &Caller, migrations: &[MigrationId], wh
     });
     if !adopted.is_empty() {
         // A table that refuses the sync is verified as it is, or refuses that too.
-        operate(api, caller, adopted, what, |migrations| Entry::SyncRequested { migrations }).await?;
+        operate(api, caller, adopted, what, |migrations| Entry::SyncRequested { migrations, only_settled: false })
+            .await?;
     }
     Ok(())
 }

@@ -83,6 +83,8 @@ impl Worker {
             }
             None => None,
         };
+        let is_sync = settled.is_none() && !round.is_task;
+        let awaits_settling = is_sync && following.syncs_only_settled() && policy.spec.follow.is_some();
         let mut planner = RoundPlanner {
             policy,
             generation,
@@ -94,6 +96,7 @@ impl Worker {
             existing,
             last_rejects_field: 0,
             settled,
+            awaits_settling,
             is_late: self.context.kind.copies_late(),
             behind: following.lag.behind,
             broken: BTreeSet::new(),

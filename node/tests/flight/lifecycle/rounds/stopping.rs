@@ -90,6 +90,24 @@ fn a_change_since_the_last_poll_refuses_the_request_or_is_skipped() {
 }
 
 #[test]
+fn a_partition_that_has_not_settled_is_published_only_once_the_writers_are_stopped() {
+    /// The time of every file that a scripted change writes.
+    const WRITTEN_AT: u64 = 1_800_000_000_000;
+    simulate(async {
+        let site = super::ground(2).start(WRITTEN_AT).await.unwrap();
+        site.apply(&policy("  follow: { every: 24h, settle: 1h }\n  cutover: { quiet: 10s }")).await;
+        site.until_committed().await;
+        let settled = site.world.visible(&table("a"));
+        site.world.change(&table("a"), &Change::AddPartition(vec![100]));
+        verify(&site).await;
+        assert_eq!(site.world.visible(&table("a")), settled);
+        site.post(DECISION, CONFIRM).await;
+        reach(&site, CutoverStep::Done).await;
+        site.assert_whole("a");
+    });
+}
+
+#[test]
 fn a_change_since_the_verification_refuses_the_confirmation() {
     for (change, cause) in CHANGES {
         simulate(async {

@@ -209,7 +209,7 @@ fn of_work(chance: &mut Random, migration: &Migration) -> Entry {
             Entry::RoundClosed { fence, recorded: Some(recorded).filter(|_| !chance.one_in(4)), behind: Some(0) }
         }
         Phase::Committed if chance.one_in(2) => match chance.below(3) {
-            0 => Entry::SyncRequested { migrations: vec![migration.id] },
+            0 => Entry::SyncRequested { migrations: vec![migration.id], only_settled: false },
             1 => Entry::LagChanged { fence, lag: Lag::default() },
             _ => Entry::RoundOpened {
                 fence,

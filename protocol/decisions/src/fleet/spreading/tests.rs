@@ -70,7 +70,7 @@ fn a_few_tables_spread_and_an_odd_one_stays() {
 fn a_table_with_an_open_round_stays_even_if_the_round_opens_after_the_decision() {
     let (mut scenario, ids) = fleet(4, &[2]);
     let mut decided = due(&scenario);
-    scenario.fact(Entry::SyncRequested { migrations: ids.clone() });
+    scenario.fact(Entry::SyncRequested { migrations: ids.clone(), only_settled: false });
     assert_eq!(due(&scenario), []);
     let items = vec![scenario.fence(ids[0])];
     decided.push(Entry::Transferred { items, to: SECOND, reason: TransferReason::Spread });

@@ -212,6 +212,7 @@ fn a_round_has_the_same_plan_on_its_sections_as_on_the_whole_index() {
             last_rejects_field: 0,
             is_always_recorded: false,
             settled: None,
+            awaits_settling: false,
             is_late: false,
             behind: 0,
             broken: BTreeSet::new(),

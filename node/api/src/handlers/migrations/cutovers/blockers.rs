@@ -9,7 +9,7 @@ use skein_ledger::cutover::Cutover;
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
-use skein_node_runtime::cutover::{forges, sync_tables};
+use skein_node_runtime::cutover::{Writers, forges, sync_tables};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverView};
 
 use super::{ApiError, check_code};
@@ -24,7 +24,7 @@ pub(super) async fn check_request(
     skips: bool,
 ) -> Result<Vec<MigrationId>, Problem> {
     let ids = |preview: &CutoverView| Vec::from_iter(preview.tables.iter().map(|table| table.migration));
-    sync_tables(core, &ids(preview), SYNC_LIMIT).await?;
+    sync_tables(core, &ids(preview), Writers::Running, SYNC_LIMIT).await?;
     core.ledger.read(|state| {
         for table in &mut preview.tables {
             let blocker = state.migration(table.migration).and_then(|table| Blocker::of_table(state, table, None));
@@ -57,7 +57,7 @@ pub(super) async fn check_confirmation(
     cutover: &Cutover,
     asked: &CutoverDecisionRequest,
 ) -> Result<String, ApiError> {
-    sync_tables(core, &cutover.tables, SYNC_LIMIT).await?;
+    sync_tables(core, &cutover.tables, Writers::Stopped, SYNC_LIMIT).await?;
     judge_stop(core, cutover, asked)?;
     if let Err(unsettled) = forges::settle(core, cutover).await {
         let next = "remove the cause, and confirm again; or let the writers go on with the old tables";

@@ -140,7 +140,7 @@ impl Team {
     }
 
     fn sync(&mut self, table: &str) {
-        self.scenario.fact(Entry::SyncRequested { migrations: vec![self.table(table).id] });
+        self.scenario.fact(Entry::SyncRequested { migrations: vec![self.table(table).id], only_settled: false });
     }
 
     fn find_nothing(&mut self, table: &str) {
