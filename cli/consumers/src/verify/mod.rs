@@ -123,8 +123,8 @@ pub struct Verifier<'a> {
     pub connect: &'a dyn Fn() -> Result<Box<dyn EngineSession>>,
     /// The database for scratch tables, in the old catalog and in the new one. Without it no writer runs.
     pub scratch: Option<&'a str>,
-    /// Whether the engine's errors are cut down to their class, because they can quote the tables' values. They always are if the
-    /// policy masks a column.
+    /// Whether the evidence has no counts of rows and only the class of an error, because a query can make both show the tables'
+    /// values. Errors are always cut down if the policy masks a column.
     pub conceals_values: bool,
     /// Is told each file before it is verified.
     pub progress: &'a dyn Fn(&str),
@@ -134,6 +134,7 @@ pub struct Verifier<'a> {
 pub(crate) struct Sessions {
     pub(crate) sides: [Box<dyn EngineSession>; 2],
     pub(crate) engine: LegacyEngine,
+    conceals_counts: bool,
 }
 
 impl Sessions {
@@ -149,6 +150,22 @@ impl Sessions {
     }
 }
 
+/// The classes of Spark's errors that may be named. A pattern would also match a value that a query has passed to `raise_error`.
+const ERROR_CLASSES: [&str; 12] = [
+    "[AMBIGUOUS_REFERENCE]",
+    "[ARITHMETIC_OVERFLOW]",
+    "[CANNOT_PARSE_TIMESTAMP]",
+    "[CAST_INVALID_INPUT]",
+    "[CAST_OVERFLOW]",
+    "[DIVIDE_BY_ZERO]",
+    "[INVALID_ARRAY_INDEX]",
+    "[PARSE_SYNTAX_ERROR]",
+    "[TABLE_OR_VIEW_NOT_FOUND]",
+    "[UNRESOLVED_COLUMN.WITHOUT_SUGGESTION]",
+    "[UNRESOLVED_COLUMN.WITH_SUGGESTION]",
+    "[UNRESOLVED_ROUTINE]",
+];
+
 /// A session whose errors have no values.
 struct Concealing {
     session: Box<dyn EngineSession>,
@@ -162,8 +179,7 @@ impl EngineSession for Concealing {
         let is_withheld = !reads_no_rows || self.hides_analysis && sql.starts_with("DESCRIBE QUERY ");
         Ok(match self.session.run(sql, wants_rows)? {
             Reply::Refused(error) if is_withheld => {
-                let class =
-                    pattern!(r"\[[A-Z]+(?:[_.][A-Z]+)+\]").find(&error).map_or("an error", |class| class.as_str());
+                let class = ERROR_CLASSES.into_iter().find(|class| error.contains(class)).unwrap_or("an error");
                 Reply::Refused(format!("{class}, whose text is withheld because it may quote values"))
             }
             reply => reply,
@@ -185,7 +201,7 @@ impl Verifier<'_> {
             let used = side.run(&format!("USE {}", crate::names::quoted(database)), false)?;
             used.required().map_err(|why| anyhow!("the engine does not know the database {database}: {why}"))?;
         }
-        Ok(Sessions { sides, engine: self.options.engine })
+        Ok(Sessions { sides, engine: self.options.engine, conceals_counts: self.conceals_values })
     }
 
     /// Gives a level to each use of `old` that is changed in `new`, in both scans, and settles the uses in `new` that lacked only that.

@@ -1,8 +1,11 @@
 //! Compares the results of two queries by columns, types, counts and sums of row hashes. No row leaves the engine.
 
+use std::cmp::Ordering;
+
 use anyhow::Result;
 use itertools::Itertools;
 use skein_model::connection::LegacyEngine;
+use skein_model::shown::counted;
 use skein_model::text::sql::quote_identifier;
 
 use super::Reply::{Done, Refused};
@@ -28,13 +31,8 @@ impl Digest {
         self.0.get(position).and_then(Option::as_deref).unwrap_or("0")
     }
 
-    pub(super) fn rows(&self) -> &str {
-        self.figure(0)
-    }
-
-    /// It in words, where it differs from `other`.
-    pub(super) fn against(&self, other: &Self) -> String {
-        if self.rows() == other.rows() { format!("{self} with other values") } else { self.to_string() }
+    fn rows(&self) -> u64 {
+        self.figure(0).parse().unwrap_or_default()
     }
 
     /// Aggregates over no rows give one row, too.
@@ -43,10 +41,26 @@ impl Digest {
     }
 }
 
-/// The checksum is not shown: that of a single row would give its value away.
-impl std::fmt::Display for Digest {
-    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(to, "{} {}", self.rows(), if self.rows() == "1" { "row" } else { "rows" })
+// Only these two put a count into the evidence. No checksum is shown: that of a single row would give its value away.
+impl Sessions {
+    /// The rows of two equal results, in words.
+    pub(super) fn common_rows(&self, digest: &Digest) -> String {
+        if self.conceals_counts { "the same rows".to_owned() } else { counted(digest.rows(), "row") }
+    }
+
+    /// Two different results in words. `old_has` and `new_name` are like "the old code gives" and "the new code".
+    pub(super) fn difference(&self, old_has: &str, old: &Digest, new_name: &str, new: &Digest) -> String {
+        let order = old.rows().cmp(&new.rows());
+        if self.conceals_counts {
+            let rows = match order {
+                Ordering::Less => "fewer rows",
+                Ordering::Equal => "other values",
+                Ordering::Greater => "more rows",
+            };
+            return format!("{old_has} {rows} than {new_name}");
+        }
+        let values = if order.is_eq() { " with other values" } else { "" };
+        format!("{old_has} {}, and {new_name} {}{values}", counted(old.rows(), "row"), counted(new.rows(), "row"))
     }
 }
 
@@ -152,7 +166,8 @@ pub(crate) fn compare(sessions: &mut Sessions, queries: [&String; 2]) -> Result<
     verdict
 }
 
-fn compared(Sessions { sides: [before, after], engine }: &mut Sessions, [old, new]: [&String; 2]) -> Result<Verdict> {
+fn compared(sessions: &mut Sessions, [old, new]: [&String; 2]) -> Result<Verdict> {
+    let Sessions { sides: [before, after], engine, .. } = sessions;
     let (old_columns, new_columns) =
         match (describe(&mut **before, *engine, old)?, describe(&mut **after, *engine, new)?) {
             (Done(old), Done(new)) => (old, new),
@@ -186,13 +201,13 @@ fn compared(Sessions { sides: [before, after], engine }: &mut Sessions, [old, ne
         (_, Refused(why)) => Verdict::Differs(format!("the new code fails: {why}")),
         (Done(one), Done(other)) if one == other && one.is_empty() => Verdict::Empty("both results are empty"),
         (Done(one), Done(other)) if one == other => {
-            Verdict::SameResult(format!("both give {one} with the same checksum"))
+            Verdict::SameResult(format!("both give {} with the same checksum", sessions.common_rows(&one)))
         }
         (Done(one), Done(_)) if matches!(digest(&mut **before, &old)?, Done(again) if again != one) => {
             Verdict::Binds("the old code gives another result each time, which proves nothing".to_owned())
         }
         (Done(one), Done(other)) => {
-            Verdict::Differs(format!("the old code gives {one}, and the new code {}", other.against(&one)))
+            Verdict::Differs(sessions.difference("the old code gives", &one, "the new code", &other))
         }
     })
 }
@@ -209,12 +224,8 @@ pub(super) fn compare_listings(
             Verdict::Binds("there are no partitions, or too many to compare".to_owned())
         }
         (Done(old), Done(new)) if old.len() == new.len() && old.iter().all(|row| new.contains(row)) => {
-            Verdict::SameResult(format!("both list the same {} partitions", old.len()))
+            Verdict::SameResult("both list the same partitions".to_owned())
         }
-        (Done(old), Done(new)) => Verdict::Differs(format!(
-            "the old code lists {} partitions, and the new code {} or others",
-            old.len(),
-            new.len()
-        )),
+        (Done(_), Done(_)) => Verdict::Differs("the new code lists other partitions than the old code".to_owned()),
     })
 }

@@ -183,15 +183,14 @@ fn run(sessions: &mut Sessions, copies: &Copies<'_>, writes: [&Vec<Write>; 2]) -
         }
         let (old, new) = (sum(sessions, 0)?, sum(sessions, 1)?);
         if old != new {
-            return Ok(Verdict::Differs(format!(
-                "after {what} the old table has {old}, and the new one {}",
-                new.against(&old)
-            )));
+            let how = sessions.difference("the old table has", &old, "the new one", &new);
+            return Ok(Verdict::Differs(format!("after {what} {how}")));
         }
         has_effect |= only_deletes && old != start;
         if number == 0 {
             evidence = format!(
-                "both scratch tables have {old} after one run, and are equal after a second one and one with empty input"
+                "both scratch tables have {} after one run, and are equal after a second one and one with empty input",
+                sessions.common_rows(&old)
             );
         }
     }

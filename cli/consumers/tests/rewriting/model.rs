@@ -46,7 +46,7 @@ impl EngineSession for Scripted {
             _ if sql.contains("music.people /*") => Reply::Refused("the old table lacks that".to_owned()),
             _ if sql.starts_with("DESCRIBE") => row(&["id", "string"]),
             _ if sql.contains("boom") => {
-                Reply::Refused("[CAST_INVALID_INPUT] The value '078-05-1120' cannot be cast".to_owned())
+                Reply::Refused("[ADA.ORG] [CAST_INVALID_INPUT] The value '078-05-1120' cannot be cast".to_owned())
             }
             _ if sql.contains("LIMIT") => row(&["1", "1", "1"]),
             _ => row(&["2", "2", "2"]),
@@ -94,13 +94,26 @@ fn an_edit_that_no_engine_ran_is_open_in_the_next_scan_until_it_is_verified() {
 }
 
 #[test]
+fn concealed_evidence_has_no_count_for_a_description_to_show() {
+    let options = options();
+    let old = files(&[("a.sql", "SELECT id FROM music.towns"), (STATED, "*: spark")]);
+    for (conceals_values, evidence) in [(false, "both give 2 rows"), (true, "both give the same rows")] {
+        let mut scan = Scan::of(&old, &options);
+        let mut new = Scan::of(&scan.rewritten(&old), &options);
+        Verifier { conceals_values, ..verifier(&options) }.verify(&mut scan, &mut new).unwrap();
+        assert!(scan.description("p").contains(evidence), "{}", scan.description("p"));
+    }
+}
+
+#[test]
 fn the_engines_objections_go_back_without_values_and_a_verified_edit_counts_as_moved() {
     for (options, right) in [(options(), RIGHT), (kept_names(), "SELECT id FROM music.people")] {
         let replies = [&format!("{right} LIMIT 1"), &format!("{right} WHERE boom(id)"), right];
         let (new, asked) = consulted(&options, &files(&[("a.sql", QUERY)]), &replies, Some(&verifier(&options)));
-        assert!(asked[1].contains("the old code gives 2 rows, and the new code 1 row"), "{asked:?}");
+        assert!(asked[1].contains("the old code gives more rows than the new code"), "{asked:?}");
         assert!(asked[2].contains("[CAST_INVALID_INPUT]"), "{asked:?}");
         assert!(!asked[2].contains("078"), "{asked:?}");
+        assert!(!asked[2].contains("ADA"), "{asked:?}");
         let next = Scan::of(&new, &options);
         assert_eq!((next.uses[0].consumer.state, next.uses[0].consumer.level), (Moved, Some(ProofLevel::SameResult)));
     }
