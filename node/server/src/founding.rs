@@ -85,7 +85,7 @@ pub fn found_around(env: &Env, token_millis: u64) -> Result<Founded, FoundingErr
     let signed = authority.sign(&request, node, entropy, now)?;
     pki::install(files, &signed, node, now)?;
     let (token, expires_at) = (JoinToken::generate(entropy, authority.hash()).text(), now.saturating_add(token_millis));
-    let text = format!("{token} {expires_at}\n");
+    let text = format!("{token}@{expires_at}\n");
     let written = files.write(JOIN_TOKEN_FILE, text.as_bytes(), FileMode::Secret);
     written.map_err(|source| FoundingError::File { name: JOIN_TOKEN_FILE, source })?;
     Ok(Founded { node, token, expires_at })

@@ -120,6 +120,10 @@ fn a_token_survives_its_text_and_hides_its_secret() {
     let text = token.text();
     assert_eq!(text.parse::<JoinToken>().unwrap(), token);
     assert_eq!(format!(" {text}\n").parse::<JoinToken>().unwrap(), token);
+    for file in [format!("{text}@1700\n"), format!("{text} 1700\n")] {
+        assert_eq!(file.parse::<JoinToken>().unwrap(), token);
+        assert_eq!(JoinToken::split_expiry(&file).1, Some(1_700));
+    }
     assert!(!format!("{token:?}").contains(&Hash256(token.secret.0).to_string()));
     let cut = &text[..text.len() - 1];
     for broken in ["", "skein-join", cut, &format!("{text}.x"), &text.replace("join", "leave")] {

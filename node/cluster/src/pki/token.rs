@@ -25,6 +25,17 @@ pub struct JoinToken {
 pub struct NotAToken(&'static str);
 
 impl JoinToken {
+    /// Splits `TOKEN@MILLISECONDS`, the content of the file `join-token`, which can be passed wherever a token can. Release 0.6
+    /// wrote a space between them.
+    #[must_use]
+    pub fn split_expiry(text: &str) -> (&str, Option<u64>) {
+        let text = text.trim();
+        match text.split_once(['@', ' ']).map(|(token, expiry)| (token, expiry.parse())) {
+            Some((token, Ok(expiry))) => (token, Some(expiry)),
+            _ => (text, None),
+        }
+    }
+
     /// Makes a token for a fleet whose authority's certificate has this hash.
     #[must_use]
     pub fn generate(entropy: &dyn Entropy, authority: Hash256) -> Self {
@@ -50,7 +61,7 @@ impl FromStr for JoinToken {
     type Err = NotAToken;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let mut parts = text.trim().split('.');
+        let mut parts = Self::split_expiry(text).0.split('.');
         let (Some(PREFIX), Some(secret), Some(authority), None) =
             (parts.next(), parts.next(), parts.next(), parts.next())
         else {

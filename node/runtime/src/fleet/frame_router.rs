@@ -103,7 +103,9 @@ impl Answering for FrameRouter {
             return;
         }
         let Ok(gossip) = skein_wire::decode::<Gossip>(Kind::Gossip, &frame) else { return };
-        if let Ok(mut from) = gossip.from.parse::<SocketAddr>() {
+        if gossip.check().is_ok()
+            && let Ok(mut from) = gossip.from.parse::<SocketAddr>()
+        {
             // The sender listens on all interfaces, and its own name does not tell it its address.
             if from.ip().is_unspecified() {
                 from.set_ip(peer.at.ip().to_canonical());

@@ -67,11 +67,7 @@ pub(super) async fn issue_first(core: &Core) {
     let read = core.env.blocking.call(move || reading.files.read(JOIN_TOKEN_FILE)).await;
     let Ok(Ok(Some(bytes))) = read else { return };
     let text = String::from_utf8_lossy(&bytes).into_owned();
-    let parts = text
-        .trim()
-        .split_once(' ')
-        .and_then(|(token, expires_at)| Some((token.parse::<JoinToken>().ok()?, expires_at.parse::<u64>().ok()?)));
-    let Some((token, expires_at)) = parts else {
+    let (Ok(token), (_, Some(expires_at))) = (text.parse::<JoinToken>(), JoinToken::split_expiry(&text)) else {
         tracing::warn!(file = JOIN_TOKEN_FILE, "the first join token does not read");
         return;
     };
@@ -168,6 +164,7 @@ pub(super) async fn renew(core: &Core, from: NodeId, frame: &[u8]) -> Result<Vec
 /// A member asks this node, which has the authority's key, for a signature.
 pub(super) async fn sign(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> {
     let request: SignRequest = decode_call(Kind::Sign, frame)?;
+    request.check().map_err(invalid_request)?;
     core.ledger.catch_up().await?;
     let allowed = core.ledger.read(|state| match request.token {
         Some(token) => state.join_tokens().get(&token).is_some_and(|token| {
