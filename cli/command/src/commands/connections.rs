@@ -20,11 +20,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArg
         (Some(connection), None) => tables(&client()?, connection, (text, free), limit),
         (Some("check"), Some(name)) => {
             let options = CheckOptions { table, target: target.map(ConnectionName), database };
-            let exit = show_check(&client()?, &name, &options)?;
-            if exit == Exit::Success && output::is_text() {
-                output::next("list its tables", &["connections", &name]);
-            }
-            Ok(exit)
+            show_check(&client()?, &name, &options)
         }
         (Some(_), Some(extra)) => {
             note!("error: unexpected argument {extra:?}");
@@ -50,14 +46,16 @@ fn show_check(client: &Client, name: &str, options: &CheckOptions) -> Result<Exi
     }
     if has_failed(&steps) {
         output::verdict(Tone::Bad, &format!("The check of the connection {name} failed."))?;
-    } else if steps.iter().all(|step| step.result == CheckResult::Skipped || step.step == "definition") {
-        output::verdict(Tone::Attention, &format!("The connection {name} was not tried."))?;
     } else if steps.iter().any(|step| step.result == CheckResult::Warning) {
         output::verdict(Tone::Attention, &format!("The connection {name} passed its check, with warnings."))?;
     } else {
         output::verdict(Tone::Good, &format!("The connection {name} passed its check."))?;
     }
     output::print(&render_steps(&steps))?;
+    let has_tables = steps.iter().any(|step| ["tables", "catalog"].contains(&step.step.as_str()));
+    if has_tables && !has_failed(&steps) {
+        output::next("list its tables", &["connections", name]);
+    }
     Ok(exit)
 }
 

@@ -9,6 +9,7 @@ use skein_decisions::consumers::{
 use skein_ledger::consumers::PullRequest;
 use skein_ledger::repositories::RepositoryHeads;
 use skein_model::hash::Hash256;
+use skein_model::ids::ConnectionName;
 
 /// Asks the node's model, so that the process which reads a repository needs no key for it.
 #[async_trait]
@@ -23,6 +24,9 @@ pub trait Rewriter: Send + Sync {
 /// Reaches the forges of the node's connections. Dropping a call ends its processes.
 #[async_trait]
 pub trait Forges: Debug + Send + Sync + 'static {
+    /// Tries a connection's token with one request, and returns its user, unless the token may not read that.
+    async fn user(&self, connection: &ConnectionName) -> Result<Option<String>, ForgeFailure>;
+
     /// Reads the heads of `base`, or else of the default branch, and of `branch`. It costs one request and no clone.
     async fn heads(
         &self,

@@ -81,6 +81,11 @@ impl SystemForges {
 
 #[async_trait]
 impl Forges for SystemForges {
+    async fn user(&self, connection: &ConnectionName) -> Result<Option<String>, ForgeFailure> {
+        let any = RepositoryRef { connection: connection.clone(), name: "any/repository".to_owned() };
+        self.call(&any, Forge::user).await
+    }
+
     async fn heads(
         &self,
         repository: &RepositoryRef,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
+use skein_decisions::consumers::ForgeFailure;
 use skein_ledger::definitions::{Mismatch, Shared};
 use skein_ledger::{Standing, State};
 use skein_model::connection::{CheckOptions, CheckResult, CheckStep, Connection};
@@ -22,6 +23,8 @@ use crate::verify::second_node::observing;
 
 /// With [`DECLARATION_WAIT`], this is below the API's limit for a request, so a node that hangs is named.
 const CHECK_DEADLINE: Duration = Duration::from_secs(100);
+/// The forge's client would wait longer than [`CHECK_DEADLINE`].
+const FORGE_DEADLINE: Duration = Duration::from_secs(30);
 /// How long a check waits for nodes that have just started to declare their connections.
 const DECLARATION_WAIT: Duration = Duration::from_secs(10);
 
@@ -142,7 +145,8 @@ async fn check_here(core: &Core, name: &ConnectionName, options: &CheckOptions) 
             tracing::warn!(%connection, %failure, "the connection is unavailable");
         }
     }
-    let steps = core.act(|plane| plane.check_connection(name.clone(), options.clone())).await?;
+    let mut steps = core.act(|plane| plane.check_connection(name.clone(), options.clone())).await?;
+    steps.extend(check_forge(core, name).await);
     let secrets = &core.secrets;
     let hide = |step: CheckStep| CheckStep {
         subject: secrets.hide(&step.subject),
@@ -151,6 +155,23 @@ async fn check_here(core: &Core, name: &ConnectionName, options: &CheckOptions) 
         ..step
     };
     Ok(steps.into_iter().map(hide).collect())
+}
+
+/// `None` for a connection of another kind. The engine has no client for a forge.
+async fn check_forge(core: &Core, name: &ConnectionName) -> Option<CheckStep> {
+    let (_, forge) = core.config.connections.get(name)?.forge()?;
+    let answer = timeout(FORGE_DEADLINE, core.env.forges.as_ref()?.user(name)).await;
+    let why = match answer {
+        Ok(Ok(Some(user))) => return Some(passed("identity", &forge.url, format!("the token is that of {user}"))),
+        Ok(Ok(None)) => {
+            let found = "answers, but the token may not read its own user, so it is not confirmed".to_owned();
+            return Some(CheckStep { result: CheckResult::Warning, ..passed("identity", &forge.url, found) });
+        }
+        Ok(Err(ForgeFailure::Outage { why, .. } | ForgeFailure::Refused { why })) => why,
+        Err(_) => format!("it did not answer within {} s", FORGE_DEADLINE.as_secs()),
+    };
+    let next = "Check the connection's kind, url, token and caFile";
+    Some(failed("identity", &forge.url, Problem::new(Code::Io, "The forge cannot be used", why, next)))
 }
 
 fn steps_of_fleet(state: &State, checks: &NodeChecks, connections: &[ConnectionName]) -> Vec<CheckStep> {

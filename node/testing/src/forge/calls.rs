@@ -9,6 +9,7 @@ use skein_decisions::consumers::{DeliveryRequest, ForgeFailure, NewPull, Prepare
 use skein_ledger::consumers::PullRequest;
 use skein_ledger::repositories::RepositoryHeads;
 use skein_model::hash::Hash256;
+use skein_model::ids::ConnectionName;
 use skein_node_cluster::host::{Forges, ProgramCall, Programs, Rewriter};
 use tokio::time::{Instant, sleep};
 
@@ -161,6 +162,11 @@ impl MemoryForge {
 
 #[async_trait]
 impl Forges for MemoryForge {
+    /// This forge has no users.
+    async fn user(&self, _: &ConnectionName) -> Result<Option<String>, ForgeFailure> {
+        Ok(None)
+    }
+
     async fn heads(
         &self,
         repository: &RepositoryRef,

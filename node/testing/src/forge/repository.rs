@@ -245,6 +245,7 @@ impl Repository {
             base_branch: BASE.to_owned(),
             head: pull.head.clone(),
             obstacle,
+            own_obstacle: None,
         })
     }
 

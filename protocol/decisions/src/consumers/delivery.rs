@@ -98,6 +98,8 @@ pub struct PullStatus {
     pub head: String,
     /// Why the forge's checks, reviews or conflicts forbid a merge now.
     pub obstacle: Option<String>,
+    /// Why Skein cannot merge it although a person may, such as a merge queue.
+    pub own_obstacle: Option<String>,
 }
 
 /// Why a call to a forge failed. It holds no secret.

@@ -53,7 +53,8 @@ pub fn judge(
     let is_approved = found.head == approved.commit;
     let has_other_base = found.base_branch != approved.base_branch;
     let other_base = || format!("{url} has the target branch {}, not {}", found.base_branch, approved.base_branch);
-    match (found.pull.state, &found.obstacle) {
+    let own_obstacle = if cutover.settings.merges { found.own_obstacle.as_ref() } else { None };
+    match (found.pull.state, found.obstacle.as_ref().or(own_obstacle)) {
         (PullState::Merged, _) if has_other_base => Err(PullFinding::Unapproved(other_base())),
         (PullState::Open, _) if has_other_base => Err(PullFinding::Obstacle(other_base())),
         (PullState::Merged, _) if is_approved => Ok(PullAction::Nothing),

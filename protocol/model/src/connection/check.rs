@@ -23,8 +23,8 @@ pub struct CheckOptions {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CheckStep {
-    /// `identity`, `name`, `port`, `ticket`, `hdfs`, `metastore`, `tables`, `engine`, `catalog`, `table`, `file`, `write`,
-    /// `create`, `commit`, `tag`, `format3` or `drop`. In a fleet also `node` and `definition`.
+    /// `identity`, `name`, `port`, `ticket`, `hdfs`, `metastore`, `tables`, `folder`, `engine`, `catalog`, `table`, `file`,
+    /// `write`, `create`, `commit`, `tag`, `format3` or `drop`. In a fleet also `node` and `definition`.
     pub step: String,
     /// The address, path or table that was tried.
     pub subject: String,

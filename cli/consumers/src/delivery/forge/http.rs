@@ -51,22 +51,46 @@ fn outage(why: String, retry_after: Option<Duration>) -> anyhow::Error {
 }
 
 impl Forge {
-    /// The repository's URL in the API.
-    pub(super) fn api(&self, Repository { origin, path }: &Repository) -> String {
+    /// The URL of the API, and the repository's path below it.
+    fn api_parts(&self, Repository { origin, path }: &Repository) -> (String, String) {
         match self.kind {
             ForgeKind::GitHub if forge_of_cloud(origin) == Some(ForgeKind::GitHub) => {
-                format!("{}/repos/{path}", origin.replacen("://", "://api.", 1))
+                (origin.replacen("://", "://api.", 1), format!("repos/{path}"))
             }
-            ForgeKind::GitHub => format!("{origin}/api/v3/repos/{path}"),
+            ForgeKind::GitHub => (format!("{origin}/api/v3"), format!("repos/{path}")),
             ForgeKind::GitLab => {
                 let project = path.strip_prefix(&self.root).unwrap_or(path).replace('/', "%2F");
-                format!("{origin}/{}api/v4/projects/{project}", self.root)
+                (format!("{origin}/{}api/v4", self.root), format!("projects/{project}"))
             }
             ForgeKind::Gitea => {
                 // It may be served below a path.
                 let (base, name) = path.split_at(path.rmatch_indices('/').nth(1).map_or(0, |(at, _)| at + 1));
-                format!("{origin}/{base}api/v1/repos/{name}")
+                (format!("{origin}/{base}api/v1"), format!("repos/{name}"))
             }
+        }
+    }
+
+    /// The repository's URL in the API.
+    pub(super) fn api(&self, repository: &Repository) -> String {
+        let (api, path) = self.api_parts(repository);
+        format!("{api}/{path}")
+    }
+
+    /// The name of the token's user, from one request to the forge of `repository`, which need not exist. `None` if the forge
+    /// withholds it, as it does from an app's token and from one that is limited to repositories.
+    ///
+    /// # Errors
+    /// When the forge does not answer, does not know the token, or is of another kind.
+    pub fn user(&self, repository: &Repository) -> Result<Option<String>> {
+        let request = self.api_request("GET", &format!("{}/user", self.api_parts(repository).0), &Value::Null)?;
+        let response = self.send(&request)?;
+        let user: Value = serde_json::from_slice(response.body()).unwrap_or_default();
+        let name = user[if self.kind == ForgeKind::GitLab { "username" } else { "login" }].as_str();
+        match (response.status().as_u16(), name) {
+            (200, Some(name)) => Ok(Some(self.quote(name))),
+            (403, _) => Ok(None),
+            (401, _) => bail!("the token is wrong or has expired: {}", self.refusal(&request, &response)),
+            _ => bail!("this is not the API of that kind of forge: {}", self.refusal(&request, &response)),
         }
     }
 

@@ -109,6 +109,7 @@ impl Forge {
     fn explain(&self, pull: &Pull, obstacle: Obstacle) -> Result<String> {
         match obstacle {
             Obstacle::Forbidden(why) => Ok(self.quote(&why)),
+            Obstacle::LeftToPeople(why) => Ok(format!("{why}, so set cutover.merge to false and let a person merge")),
             Obstacle::Computing if self.kind == ForgeKind::Gitea => {
                 Ok("it conflicts with its base branch, or Gitea is still testing the merge".to_owned())
             }
@@ -126,14 +127,17 @@ impl Forge {
     pub fn status(&self, repository: &Repository, branch: &str, draft: Option<bool>) -> Result<Option<PullStatus>> {
         let Some(mut pull) = self.find(repository, branch)? else { return Ok(None) };
         let mut obstacle = None;
+        let mut own_obstacle = None;
         if pull.request.state == PullState::Open {
             if let Some(is_draft) = draft {
                 self.set_draft(repository, &pull, is_draft)?;
             }
             let request;
             (pull, request) = self.inspect(repository, pull.number)?;
-            if pull.request.state == PullState::Open {
-                obstacle = request.err().map(|obstacle| self.explain(&pull, obstacle)).transpose()?;
+            match request {
+                Err(own @ Obstacle::LeftToPeople(_)) => own_obstacle = Some(self.explain(&pull, own)?),
+                Err(other) if pull.request.state == PullState::Open => obstacle = Some(self.explain(&pull, other)?),
+                Ok(_) | Err(_) => {}
             }
         }
         Ok(Some(PullStatus {
@@ -142,6 +146,7 @@ impl Forge {
             base_branch: pull.base,
             head: pull.head,
             obstacle,
+            own_obstacle,
         }))
     }
 

@@ -15,7 +15,11 @@ pub(super) enum Obstacle {
     Computing,
     /// A check, a review, a conflict or a rule forbids it.
     Forbidden(String),
+    /// Only a person can merge it. This is tested last, so that it hides no other obstacle.
+    LeftToPeople(&'static str),
 }
+
+const LACKS_RIGHT: &str = "the token's user may not merge into its base branch";
 
 /// The body of the request that merges a pull request at its present head.
 pub(super) type MergeRequest = Result<Value, Obstacle>;
@@ -72,7 +76,7 @@ pub(super) fn github(pull: &Value, repository: &Value, rules: &Value, reviews: &
         other => return forbid(format!("GitHub gives its state as {other}")),
     }
     if rules_of("merge_queue").next().is_some() {
-        return forbid("its base branch takes changes only through a merge queue");
+        return Err(Obstacle::LeftToPeople("its base branch takes changes only through a merge queue"));
     }
     // A merge commit comes last: a protection may demand a linear history, and only administrators can read that.
     let methods = [("squash", "allow_squash_merge"), ("rebase", "allow_rebase_merge"), ("merge", "allow_merge_commit")];
@@ -107,10 +111,10 @@ pub(super) fn gitlab(pull: &Value, project: &Value, reviewers: &Value) -> MergeR
         return forbid(format!("{} has requested changes", string(&reviewer["user"]["username"])));
     }
     if pull["user"]["can_merge"] == false {
-        return forbid("the token's user may not merge into its base branch");
+        return Err(Obstacle::LeftToPeople(LACKS_RIGHT));
     }
     if project["merge_trains_enabled"] == true {
-        return forbid("its base branch takes changes only through a merge train");
+        return Err(Obstacle::LeftToPeople("its base branch takes changes only through a merge train"));
     }
     Ok(json!({ "sha": pull["sha"], "squash": pull["squash_on_merge"] == true }))
 }
@@ -161,9 +165,6 @@ pub(super) fn gitea(pull: &Value, answers: &GiteaAnswers) -> MergeRequest {
     if protection["block_on_outdated_branch"] == true && pull["merge_base"] != branch["commit"]["id"] {
         return forbid("its branch must be brought up to date with its base branch");
     }
-    if branch["user_can_merge"] == false {
-        return forbid("the token's user may not merge into its base branch");
-    }
     if pull["mergeable"] != true {
         return Err(Obstacle::Computing);
     }
@@ -171,6 +172,7 @@ pub(super) fn gitea(pull: &Value, answers: &GiteaAnswers) -> MergeRequest {
         Some("fast-forward-only") if pull["merge_base"] != branch["commit"]["id"] => {
             forbid("its branch must be rebased on its base branch")
         }
+        Some(_) if branch["user_can_merge"] == false => Err(Obstacle::LeftToPeople(LACKS_RIGHT)),
         Some(method) => Ok(json!({ "Do": method, "head_commit_id": pull["head"]["sha"] })),
         None => forbid("the repository allows no merge method"),
     }

@@ -82,6 +82,22 @@ fn a_failure_is_an_outage_only_if_waiting_helps_and_never_shows_the_token() {
     }
 }
 
+#[test]
+fn a_check_is_one_request_for_the_tokens_user() {
+    for (kind, path, status, expected) in [
+        (ForgeKind::GitHub, "v3", "200 OK", r#"Ok(Some("ann"))"#),
+        (ForgeKind::GitLab, "v4", "200 OK", r#"Ok(Some("bob"))"#),
+        (ForgeKind::Gitea, "v1", "403 Forbidden", "Ok(None)"),
+        (ForgeKind::Gitea, "v1", "401 Unauthorized", "the token is wrong"),
+        (ForgeKind::Gitea, "v1", "404 Not Found", "not the API"),
+    ] {
+        let server = serve(kind, move |_| (status, json!({ "login": "ann", "username": "bob" }).to_string()));
+        let found = format!("{:?}", server.forge.user(&server.repository));
+        assert!(found.contains(expected), "{found}");
+        assert_eq!(Vec::from_iter(server.requests.try_iter()), [format!("GET /api/{path}/user ")]);
+    }
+}
+
 /// A GitHub that merges whatever it is asked to. The second page of its reviews has `last_review`.
 fn github(last_review: &'static str) -> Server {
     let mut pull = json!({ "number": 7, "html_url": "https://x.example/7", "state": "open", "mergeable": true,
@@ -160,6 +176,7 @@ fn check(ready: &Value, judge: impl Fn(&Value) -> MergeRequest, cases: &[(&str, 
             Ok(body) => format!("merge {body}"),
             Err(Obstacle::Computing) => "computing".to_owned(),
             Err(Obstacle::Forbidden(why)) => why,
+            Err(Obstacle::LeftToPeople(why)) => format!("{why}: left to people"),
         };
         assert!(verdict.contains(expected), "{path} = {value}: {verdict}");
     }
@@ -190,7 +207,7 @@ fn github_is_judged_by_its_state_its_reviews_and_its_rulesets() {
             ("rules", rule(json!({ "required_approving_review_count": 2 })), "0 of 2"),
             ("rules", json!([only_merge]), r#""merge_method":"merge""#),
             ("rules", json!([only_merge, { "type": "required_linear_history" }]), "no merge method"),
-            ("rules", json!([{ "type": "merge_queue" }]), "merge queue"),
+            ("rules", json!([{ "type": "merge_queue" }]), "merge queue: left to people"),
         ],
     );
 }
@@ -207,9 +224,9 @@ fn gitlab_is_judged_by_its_detailed_status_its_pipeline_and_its_reviewers() {
             ("pull.detailed_merge_status", json!("discussions_not_resolved"), "discussions_not_resolved"),
             ("pull.detailed_merge_status", Value::Null, "15.6"),
             ("pull.head_pipeline.status", json!("running"), "status running"),
-            ("pull.user.can_merge", json!(false), "may not merge"),
+            ("pull.user.can_merge", json!(false), "may not merge into its base branch: left to people"),
             ("reviewers", json!([{ "state": "requested_changes", "user": { "username": "ann" } }]), "ann has"),
-            ("project.merge_trains_enabled", json!(true), "merge train"),
+            ("project.merge_trains_enabled", json!(true), "merge train: left to people"),
         ],
     );
 }
@@ -251,7 +268,7 @@ fn gitea_is_judged_by_its_protection_its_checks_and_its_reviews() {
             ("reviews", approval("stale", true), "0 of 1"),
             ("reviews", json!([review("ann", "APPROVED"), review("bob", "REQUEST_CHANGES")]), "bob has"),
             ("protection.block_on_outdated_branch", json!(true), "up to date"),
-            ("branch.user_can_merge", json!(false), "may not merge"),
+            ("branch.user_can_merge", json!(false), "may not merge into its base branch: left to people"),
         ],
     );
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use skein_engine_batches::hiveserver2::LegacyServer;
 use skein_engine_catalogs::metastore::Session;
-use skein_engine_sources::{HiveSource, Source};
+use skein_engine_sources::{HiveSource, Source, is_vacant_root};
 use skein_engine_storage::blocking::blocking;
 use skein_engine_storage::failure::of_io;
 use skein_engine_storage::files::{Files, Unpublished, glue_identity, identity};
@@ -44,8 +44,8 @@ enum Client {
     Source(Arc<Source>),
     Lake(Box<IcebergTarget>, Arc<Target>),
     Witness(Box<HiveServer2>, Arc<LegacyServer>),
-    /// The engine never calls a forge, so it has only the address.
-    Forge(String),
+    /// The node calls a forge itself.
+    Forge,
 }
 
 impl Engine {
@@ -79,9 +79,7 @@ impl Engine {
                 Client::Witness(config.clone().into(), Arc::clone(server))
             }
             (Connection::Iceberg(config), _) => Client::Lake(config.clone().into(), self.target(name)?),
-            (Connection::GitHub(forge) | Connection::GitLab(forge) | Connection::Gitea(forge), _) => {
-                Client::Forge(forge.url.clone())
-            }
+            (Connection::GitHub(_) | Connection::GitLab(_) | Connection::Gitea(_), _) => Client::Forge,
             _ => Client::Source(self.source(name)?),
         };
         Ok(Subject { name: name.clone(), config: config.clone(), client })
@@ -115,6 +113,7 @@ impl Check {
                 }
                 let tables =
                     self.steps.record(("tables", name), tables, |tables| format!("{} listed", tables.len()))?;
+                self.mounts(&subject.config)?;
                 let Source::Hive(source) = source.as_ref() else { return Ok(()) };
                 let tables = self.table.take().map_or(tables, |table| vec![table]);
                 self.one_file(source, &tables)
@@ -156,13 +155,7 @@ impl Check {
                 let written = written.map_err(|error| of_io("Writing to the staging folder", staging, &error).problem);
                 self.steps.record(("write", staging), written, |()| "wrote, read and removed a file".to_owned())
             }
-            Client::Forge(url) => {
-                self.steps.skip(
-                    ("identity", url),
-                    "the address and the token are first used when a policy names a repository",
-                );
-                Ok(())
-            }
+            Client::Forge => Ok(()),
         }
     }
 
@@ -209,6 +202,25 @@ impl Check {
             self.steps.record(("hdfs", place), found, |is| {
                 if *is { "answers" } else { "answers; no such folder" }.to_owned()
             })?;
+        }
+        Ok(())
+    }
+
+    /// The mount point of an absent disk lists like a source without tables. A source may do without some of its folders.
+    fn mounts(&mut self, source: &Connection) -> Result<(), Stopped> {
+        let mut folders = source.places();
+        if let Connection::HiveFiles(hive) = source {
+            folders.retain(|place| hive.description.as_ref() != Some(place));
+        }
+        let vacant: Vec<&String> = folders.iter().filter(|folder| is_vacant_root(folder)).collect();
+        for folder in &vacant {
+            let next = "Mount its disk, or correct the path. If it is empty on purpose, put a file named _KEEP into it";
+            let why = format!("{folder} is missing or empty");
+            let problem = Problem::new(Code::Io, "A folder of the source has no files", why, next);
+            if vacant.len() == folders.len() {
+                return self.steps.record(("folder", folder), Err(problem), |()| String::new());
+            }
+            self.steps.warn(("folder", folder), problem);
         }
         Ok(())
     }

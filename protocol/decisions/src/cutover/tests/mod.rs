@@ -55,7 +55,14 @@ fn document(settings: CutoverSettings) -> String {
 }
 
 fn status(state: PullState, head: &str) -> PullStatus {
-    PullStatus { pull: pull(state), number: 7, base_branch: "main".to_owned(), head: head.to_owned(), obstacle: None }
+    PullStatus {
+        pull: pull(state),
+        number: 7,
+        base_branch: "main".to_owned(),
+        head: head.to_owned(),
+        obstacle: None,
+        own_obstacle: None,
+    }
 }
 
 fn pull(state: PullState) -> PullRequest {
@@ -357,6 +364,16 @@ fn only_an_open_pull_request_at_the_approved_commit_without_an_obstacle_may_be_m
     assert!(matches!(judge(PullState::Open, "one", Some("no review")), Err(PullFinding::Obstacle(_))));
     assert!(matches!(judge(PullState::Closed, "one", None), Err(PullFinding::Obstacle(_))));
     assert!(matches!(judge(PullState::Merged, "two", None), Err(PullFinding::Unapproved(_))));
+}
+
+#[test]
+fn a_merge_queue_holds_a_cut_over_up_only_if_skein_must_merge() {
+    let queued = PullStatus { own_obstacle: Some("a merge queue".to_owned()), ..status(PullState::Open, "one") };
+    for merges in [true, false] {
+        let shop = Shop::requested(CutoverSettings { merges, ..settings() });
+        let judged = pulls::judge(shop.cutover(), &shop.cutover().commits["data/etl"], Some(&queued));
+        assert_eq!(judged.is_err(), merges, "{judged:?}");
+    }
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn probe_service(files: &Files, subject: &Subject, request: &ProbeRequest) -> Re
                 }
             }
         }
-        Client::Forge(_) => {}
+        Client::Forge => {}
         Client::Witness(config, _) => {
             if request.reaches_engine
                 && let Ok(at) = config.destination()

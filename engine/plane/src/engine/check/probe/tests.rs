@@ -3,7 +3,7 @@ use std::net::TcpListener;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use skein_model::connection::{CheckOptions, Connections};
+use skein_model::connection::{CheckOptions, CheckResult, Connections};
 use skein_model::data_plane::{Service, SourceReader, TargetStore};
 use skein_model::ids::TableName;
 
@@ -190,5 +190,18 @@ async fn a_forge_is_neither_called_nor_said_to_be_checked() {
     engine.identify("it".into()).await.unwrap();
     assert_eq!(class(&engine, request(true)).await, Ok(()));
     let steps = engine.check_connection("it".into(), CheckOptions::default()).await.unwrap();
-    assert_eq!(Vec::from_iter(steps.iter().map(|step| step.result)), [skein_model::connection::CheckResult::Skipped]);
+    assert_eq!(steps, []);
+}
+
+#[tokio::test]
+async fn the_check_of_a_source_fails_if_all_its_folders_are_empty_and_warns_of_some() {
+    let folder = tempfile::tempdir().unwrap();
+    let absent = folder.path().join("absent");
+    let engine = engine(json!({"kind": "hive-files", "warehouse": folder.path(), "allowedRoots": [absent]}));
+    for expected in [CheckResult::Failed, CheckResult::Warning] {
+        let mut steps = engine.check_connection("it".into(), CheckOptions::default()).await.unwrap();
+        steps.retain(|step| step.step == "folder");
+        assert_eq!(Vec::from_iter(steps.iter().map(|step| step.result)), [expected], "{steps:?}");
+        fs::write(folder.path().join("_KEEP"), "").unwrap();
+    }
 }
