@@ -14,6 +14,7 @@ pub mod io_runtime;
 pub mod kerberos;
 pub mod outgoing;
 pub mod places;
+pub mod programs;
 pub mod progress;
 pub mod refusal;
 pub mod scheduler;

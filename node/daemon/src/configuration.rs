@@ -6,6 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, anyhow};
 use skein_engine_storage::files::{CredentialsFault, check_credentials};
+use skein_engine_storage::programs::withhold_forge_tokens;
 use skein_model::connection::Connection;
 use skein_model::pages::Granularity;
 use skein_node_config::{Config, Reference, parse};
@@ -24,9 +25,10 @@ pub(crate) fn read(file: &Path) -> Result<Config> {
     of_text(&text, file)
 }
 
-/// Parses a configuration. Errors name it as `file`.
+/// Parses this process' configuration. Errors name it as `file`.
 pub(crate) fn of_text(text: &str, file: &Path) -> Result<Config> {
     let mut config = parse(text, cores(), &lookup).map_err(|errors| refusal(file, &errors))?;
+    withhold_forge_tokens(&config.connections);
     if std::env::var(TEST_GRANULARITY).is_ok_and(|value| value == "tiny") {
         config.granularity = Granularity::TINY;
     }

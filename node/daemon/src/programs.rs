@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use rustix::process::{Pid, Signal, kill_process_group};
 use skein_node_cluster::host::{ProgramCall, Programs};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
-use tokio::process::{Child, Command};
+use tokio::process::Child;
 
 /// Room for a thousand long names.
 const MAX_OUTPUT_BYTES: u64 = 512 << 10;
@@ -51,7 +51,7 @@ impl Drop for Unfinished {
 /// Runs a program to its end, and returns its status, its output and its messages.
 pub(crate) async fn run(call: &ProgramCall) -> Result<(ExitStatus, String, String)> {
     let (program, arguments) = call.command.split_first().context("the command is empty")?;
-    let mut child = Command::new(program)
+    let mut child = skein_engine_storage::programs::command(program)
         .args(arguments)
         .envs(call.variables.iter().cloned())
         .stdin(Stdio::piped())

@@ -13,7 +13,7 @@ use skein_engine_batches::metrics::EngineMetrics;
 use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::files::Vended;
 use skein_engine_storage::threads::lock;
-use skein_model::connection::{Connections, forge_tokens};
+use skein_model::connection::Connections;
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{BatchRequest, BatchResult, CheckResult, CheckTask, Class, Failure};
 use skein_model::ids::{ConnectionName, TableName};
@@ -71,7 +71,6 @@ impl Workers {
     /// Workers that run `program` and know `connections`. None is started yet.
     pub(crate) fn new(program: WorkerProgram, connections: &Connections, settings: EngineSettings) -> io::Result<Self> {
         // Workers decode untrusted files, and need no forge.
-        let program = WorkerProgram { withheld: forge_tokens(connections), ..program };
         let mut connections = connections.clone();
         connections.retain(|_, connection| connection.forge().is_none());
         let spare = SPARE_PER_SLOT * settings.slots;

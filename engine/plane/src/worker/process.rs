@@ -10,11 +10,12 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use skein_engine_storage::files::Vended;
+use skein_engine_storage::programs;
 use skein_model::data_plane::StagedFile;
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::plan::Plan;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
-use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
+use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout};
 use tokio::task::JoinHandle;
 
 use super::death::Death;
@@ -52,17 +53,12 @@ pub(super) struct WorkerProcess {
 impl WorkerProcess {
     /// Starts a worker; `begin` is its first order.
     pub(super) async fn start(program: &WorkerProgram, begin: &[u8]) -> io::Result<Self> {
-        let mut command = Command::new(&program.path);
+        let mut command = programs::command(&program.path);
         if let Some(name) = &program.name {
             command.arg0(name);
         }
         // A group of its own: a terminal's interrupt is for the node, which lets its work come to an end.
         command.args(&program.arguments).process_group(0).kill_on_drop(true);
-        for (name, value) in std::env::vars_os() {
-            if program.withheld.are_in(&value.to_string_lossy()) {
-                command.env_remove(name);
-            }
-        }
         // glibc would give each thread that fetches ahead an arena, which keeps the blocks that were freed.
         command.env("MALLOC_ARENA_MAX", "1");
         // glibc would raise these limits only step by step, and until then return each row group's buffers to the kernel.

@@ -3,8 +3,6 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use skein_model::secret::Secrets;
-
 /// How a worker is started: a program that calls [`serve`](crate::engine::serve()).
 #[derive(Debug, Clone)]
 pub struct WorkerProgram {
@@ -16,8 +14,6 @@ pub struct WorkerProgram {
     pub name: Option<OsString>,
     /// Receives each line that a worker writes to its standard error.
     pub on_stderr: fn(&str),
-    /// A variable that contains one of these is not inherited.
-    pub withheld: Secrets,
 }
 
 impl WorkerProgram {
@@ -27,12 +23,6 @@ impl WorkerProgram {
         arguments: impl IntoIterator<Item = impl Into<OsString>>,
         on_stderr: fn(&str),
     ) -> Self {
-        Self {
-            path: path.into(),
-            arguments: arguments.into_iter().map(Into::into).collect(),
-            name: None,
-            on_stderr,
-            withheld: Secrets::default(),
-        }
+        Self { path: path.into(), arguments: arguments.into_iter().map(Into::into).collect(), name: None, on_stderr }
     }
 }

@@ -238,6 +238,7 @@ async fn a_worker_gets_the_token_of_a_forge_neither_in_its_orders_nor_in_its_env
     let token = std::env::var("PATH").unwrap();
     let forge = serde_json::json!({ "kind": "gitea", "url": "https://git.example.org", "token": token });
     let connections = Connections::from([("git".into(), serde_json::from_value(forge).unwrap())]);
+    skein_engine_storage::programs::withhold_forge_tokens(&connections);
     let program = scripts.program("env > environment; cat done; exec cat > orders");
     let workers = Arc::new(Workers::new(program, &connections, EngineSettings::default()).unwrap());
     workers.run_batch(&scripts.request, Vec::new(), false).await.0.unwrap();

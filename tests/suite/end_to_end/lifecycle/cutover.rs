@@ -15,13 +15,17 @@ fn cutover(cli: &Cli, more: &[&str], code: i32) -> Value {
 
 /// A node whose command runs `script`, after it has noted its action and input in `calls`.
 fn with_command(world: &World, script: &str) -> Node {
+    world.start_with(&command_options(world, script))
+}
+
+fn command_options(world: &World, script: &str) -> Options {
     let (root, warehouse) = (world.root().display().to_string(), world.warehouse());
     let command = json!(["/bin/sh", "-c", format!("cd '{root}'; echo $SKEIN_ACTION $(cat) >> calls; {script}")]);
     let legacy = format!(
         "    kind: hive-files\n    warehouse: {}\n    cutover: {{ command: {command} }}\n",
         warehouse.display()
     );
-    world.start_with(&Options { legacy: Some(legacy), ..Options::default() })
+    Options { legacy: Some(legacy), ..Options::default() }
 }
 
 fn calls(world: &World) -> Vec<String> {
@@ -115,6 +119,23 @@ fn no_table_is_handed_over_unless_all_are_proved() {
     let early = node.cli.run(&["retire", PLAYS, "--yes"]).ended_with(1).stderr;
     assert!(early.contains("its probation lasts until"), "{early}");
     assert_eq!(node.cli.document(&["report"])["programme"]["waves"]["3"]["handedOver"]["tables"], 2);
+}
+
+#[test]
+fn the_command_inherits_the_environment_without_the_token_of_a_forge() {
+    let world = three_days();
+    let url = format!("http://{}", skein_tests::free_address());
+    let node = world.start_with(&Options {
+        launcher: ["env", "GIT_TOKEN=token-of-the-forge", "SCHEDULER=airflow"].map(str::to_owned).into(),
+        further: Some(json!({ "git": { "kind": "gitea", "url": url, "token": "${env:GIT_TOKEN}" } })),
+        ..command_options(&world, "echo $SCHEDULER $GIT_TOKEN > seen")
+    });
+    node.cli.apply(&policy("music", "music.*", &format!("{NO_APPROVAL}\ncutover: {{ stop: command, quiet: 1s }}")));
+    cutover(&node.cli, &[], 0);
+    assert_eq!(fs::read_to_string(world.root().join("seen")).unwrap(), "airflow\n");
+
+    let check = node.cli.run(&["connections", "check", "git"]).ended_with(1).stdout;
+    assert!(check.contains("/api/v1/user"), "{check}");
 }
 
 #[test]

@@ -13,7 +13,6 @@ use object_store::aws::{AwsCredential, AwsCredentialProvider};
 use serde::{Deserialize, Serialize};
 use skein_model::secret::Secret;
 use skein_trust::Authorities;
-use tokio::process::Command;
 use tokio::sync::Mutex;
 
 use super::{AwsSigner, check_fits_headers};
@@ -235,7 +234,7 @@ async fn ask_container(uri: &str, token: Option<&Secret>, authorities: &Authorit
 /// The standard output of a program that has succeeded.
 async fn run(program: &KeyProgram) -> Result<Vec<u8>, String> {
     let words = program.words();
-    let mut command = Command::new(words[0]);
+    let mut command = crate::programs::command(words[0]);
     // A prompt on the terminal stops the whole process group, so the program gets its own.
     command.args(&words[1..]).stdin(Stdio::null()).process_group(0).kill_on_drop(true);
     let Ok(output) = tokio::time::timeout(PROGRAM_TIMEOUT, command.output()).await else {
