@@ -90,6 +90,23 @@ fn reworded(kind: &NoteKind) -> Option<String> {
         NoteKind::Listing(ListingNote::EmptyFiles { files, first_file }) => {
             format!("Skein skips {} ({first_file:?}).", counted(*files as u64, "empty file"))
         }
+        NoteKind::Listing(ListingNote::DescribedPartitionsWithoutFolder { partitions: 1, location }) => {
+            format!("One described partition has no folder under {location} and holds no rows.")
+        }
+        NoteKind::Listing(ListingNote::PartitionsWithoutFolder { partitions: 1, first_partition }) => {
+            format!("The partition {first_partition:?} has no folder and holds no rows.")
+        }
+        NoteKind::Listing(ListingNote::PartitionsOutside { partitions: 1, first_partition }) => {
+            format!("The partition {first_partition:?} is stored outside of the table's folder: its rows are migrated.")
+        }
+        NoteKind::Source(SourceNote::PartitionsWithFewerColumns { partitions: 1 }) => {
+            "One partition has only the first of the table's columns in the metastore: the others are null in its rows, \
+             unless its files have them (Spark shows those, Hive does not)."
+                .to_owned()
+        }
+        NoteKind::Work(WorkNote::BatchesKept { batches: 1 }) => {
+            "one batch of the last run is kept: its source files are unchanged".to_owned()
+        }
         NoteKind::Text(TextNote::StaysString { column, why: StringReason::UnclearForm { form } }) => {
             format!("Column {column:?} stays a string: {} is not clearly a number or a date.", value_like(form))
         }

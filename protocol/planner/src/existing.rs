@@ -78,7 +78,7 @@ impl Columns {
                 Code::SettingNeeded,
                 format!("The existing table may or may not pad the char values of {}", self.padded.join(", ")),
                 "'SE' and 'SE ' would be two keys, partitions or values",
-                "Set schema.types.char in the policy: keepPadding if the table's values end in spaces, as Skein 0.6 wrote them, and trim otherwise",
+                "Set schema.types.char in the policy: keepPadding if the table's values end in spaces, and trim otherwise",
             ));
         }
     }

@@ -171,19 +171,23 @@ pub(crate) fn print_verdict(status: &Status) -> Result<()> {
 
 /// A status in one line, the most important first: a terminal may not have room for its end.
 pub(crate) fn line(status: &Status) -> String {
-    let line = format!("{}, {} of {} batches", verdict(status), status.batches_done, status.batches);
+    let line = format!("{}, {}", verdict(status), batches(status));
     match &status.trouble {
         Some(trouble) => format!("{trouble}. {line}"),
         None => line,
     }
 }
 
+fn batches(status: &Status) -> String {
+    let all = skein_model::shown::counted_as(status.batches, "batch", "batches");
+    format!("{} of {all}", output::number(status.batches_done))
+}
+
 fn details(status: &Status, names: &Names) -> String {
     let phases = output::phase_counts(">TABLES", &status.phases);
     let copies = format!(
-        "{} of {} batches; {} rows read, {} removed by rules, {} written; {} in the sources, {} written",
-        output::number(status.batches_done),
-        output::number(status.batches),
+        "{}; {} rows read, {} removed by rules, {} written; {} in the sources, {} written",
+        batches(status),
         output::number(status.rows_in),
         output::number(status.rows_removed),
         output::number(status.rows_out),

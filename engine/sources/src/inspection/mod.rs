@@ -33,6 +33,7 @@ use skein_model::connection::HiveVersion;
 use skein_model::ids::TableName;
 use skein_model::note::{ColumnNote, ListingNote, SourceNote};
 use skein_model::problem::{Code, Problem};
+use skein_model::shown::counted;
 use skein_model::source::{AvroFormat, DescribedBy, ParquetFormat, ReadOptions, SourceColumn, SourceFormat};
 use skein_model::time::zone::Zone;
 use skein_model::transactional::AcidState;
@@ -500,7 +501,7 @@ fn has_folder(table: &TableDescription, located: &Located, is_strict: bool, find
     let location = located.path.display().to_string();
     let why = match &table.partitions {
         Some(partitions) if !partitions.is_empty() => {
-            format!("the description has {} partitions of the table", partitions.len())
+            format!("the description has {} of the table", counted(partitions.len() as u64, "partition"))
         }
         _ if is_strict && !table.is_declared_empty() => "nothing says that the table is empty".to_owned(),
         _ => {

@@ -14,6 +14,7 @@ use skein_engine_storage::places;
 use skein_model::connection::is_hdfs;
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
+use skein_model::shown;
 use skein_model::source::window_problem;
 
 use super::{LISTED_BY_LOCATION, MAX_OBJECTS, Partitions, Walk};
@@ -78,7 +79,7 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
         walk.findings.problem(
             Code::SourceUnreadable,
             format!("{} does not exist, nor does any of the table's partitions", table.path.display()),
-            format!("the metastore has {} partitions of the table", placed.len()),
+            format!("the metastore has {} of the table", shown::counted(placed.len() as u64, "partition")),
             "Check the location, and whether its disk is mounted",
         );
     } else if let (missing, Some(first)) = &seen.missing {

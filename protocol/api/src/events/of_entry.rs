@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::{Fence, Request, TransferReason};
 use skein_ledger::fold::{Fold, Proposal};
+use skein_ledger::migration::HistoryItem;
 use skein_ledger::migration::history::with_reason;
 use skein_ledger::outage::{BlockedJob, OutageChange};
 use skein_ledger::{Answer, Entry, Migration, Phase, State};
@@ -109,10 +110,14 @@ struct Moment<'a> {
 }
 
 impl<'a> Moment<'a> {
-    /// The line that the entry added to a migration's history.
+    /// The item that the entry added to a migration's history.
+    fn item(&self, id: MigrationId) -> Option<&'a HistoryItem> {
+        self.state.migration(id)?.history.last().filter(|last| last.index == self.index)
+    }
+
+    /// Its stored sentence.
     fn line(&self, id: MigrationId) -> Option<&'a str> {
-        let last = self.state.migration(id)?.history.last()?;
-        (last.index == self.index).then_some(last.what.as_str())
+        self.item(id).map(|item| item.what.as_str())
     }
 
     /// The same, or what is said where there is none.
@@ -204,8 +209,8 @@ impl<'a> Moment<'a> {
             }
             Entry::BatchDone { fence, batch, totals, .. } => {
                 let mut detail = format!("batch {batch} is done: {}", rows(totals));
-                if let Some(line) = self.line(fence.migration) {
-                    detail += &format!("; {line}");
+                if let Some(item) = self.item(fence.migration) {
+                    detail += &format!("; {}", item.shown());
                 }
                 one(EventKind::BatchDone, fence, detail)
             }

@@ -80,7 +80,8 @@ fn needed_slots(state: &State, settings: &Settings, work: &Work<'_>, now: u64) -
         for connection in &connections {
             if let Some(most) = settings.connections.get(*connection) {
                 let left = f64::from(*most) - used.get(*connection).copied().unwrap_or_default();
-                caps.push((left.max(0.0), format!("{connection} allows {most} batches")));
+                let most = shown::counted_as(u64::from(*most), "batch", "batches");
+                caps.push((left.max(0.0), format!("{connection} allows {most}")));
             }
         }
         let mut slots = slots_in_time(work, settings, shortest_seconds, now);
