@@ -13,6 +13,7 @@ const COPY_STEPS: [string, Phase[]][] = [
   ['Publish', ['commit']],
 ];
 const LATER_STEPS = ['Cut over', 'Probation', 'Retire'];
+const REVERT_STEPS = ['stop_back', 'revert', 'merge_back', 'switch_back'];
 const CUT_OVER = COPY_STEPS.length;
 const PROBATION = CUT_OVER + 1;
 const RETIRE = CUT_OVER + 2;
@@ -35,8 +36,7 @@ function currentLook({ row, next }: MigrationDetail, step: number): StepLook {
   if (step < CUT_OVER) return lookOf(row.phase);
   // The phase is that of a round or an alert, and must not be read as the cut-over's.
   if (row.phase !== 'committed') return { tone: lookOf(row.phase).tone, label: 'Blocked' };
-  if (cutover?.[1] === 'revert' || cutover?.[1] === 'switch_back')
-    return { tone: styles.attention, label: 'Being reverted' };
+  if (cutover && REVERT_STEPS.includes(cutover[1])) return { tone: styles.attention, label: 'Being reverted' };
   if (next?.kind === 'retire') return { tone: styles.attention, label: 'Due' };
   if (handover) return { tone: styles.running, label: `Until ${date(handover.probationUntil)}` };
   if (!cutover || cutover[1] === 'done') return { tone: styles.waiting, label: 'Not begun' };
