@@ -317,6 +317,10 @@ impl SourceReader for PacedPlane {
         self.call(about, |parts| parts.inspect(request)).await
     }
 
+    async fn spark_tables(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<TableName>, Failure> {
+        Ok(Vec::new())
+    }
+
     async fn plain_views(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<TableName>, Failure> {
         Ok(Vec::new())
     }

@@ -43,7 +43,7 @@ use skein_protocol::consumers::Mapping;
 pub use aside::{AsideReason, SetAside};
 pub use repository::{File, Files, Question, Unread};
 pub use scan::{Finding, OpenDoubt, Scan};
-pub use sql::rules::APPLIES_RULE;
+pub use sql::rules::{APPLIES_RULE, NAMES_TABLE};
 
 /// Settings of a scan that the scanned code does not state.
 #[derive(Debug, Clone)]

@@ -128,8 +128,6 @@ pub struct Scan {
     /// After a verification, how many of the edits it could not run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub coverage: Option<Coverage>,
-    /// Whether an overwrite is right only in Spark's default mode, and the user has not stated the clusters' mode.
-    pub relies_on_static_mode: bool,
     #[serde(skip)]
     edits: BTreeMap<usize, Vec<Edit>>,
     /// The statements of each file, by its name.
@@ -197,7 +195,6 @@ impl Scan {
             let first = self.uses.len();
             unit.rewrite.uses.sort_by_key(|one| one.range.start);
             for one in &unit.rewrite.uses {
-                self.relies_on_static_mode |= one.relies_on_default_mode && source.stated.mode.is_none();
                 self.uses.extend(findings(reader, &unit, one, line(one.range.start)));
             }
             let tables = repository.tables(unit.runner());
@@ -385,6 +382,9 @@ impl<'a, 'm> Analysis<'a, 'm> {
 
     fn finished(self, files: &Files) -> Scan {
         let Self { repository, mut readings, jobs, held, unread } = self;
+        for (source, reading) in repository.files.iter().zip(&mut readings) {
+            check_assumed_modes(source, reading);
+        }
         hold_together(&repository, &jobs, &mut readings, &held);
         let mut scan = Scan { files: files.read.len() + files.unread.len(), unread, ..Scan::default() };
         let rules = marks::rules_digest(&repository.spark.options.mapping.tables);
@@ -421,6 +421,28 @@ fn hold_for_old_spark(source: &Source<'_>, shown_by: Option<&str>, reading: &mut
         }
         // Without an anchor it gets neither a comment nor a model's edit.
         unit.anchor = None;
+    }
+}
+
+/// Leaves an overwrite open that is right in only one mode, unless its code or the user states that mode. A cluster can set the
+/// mode where no scanned file shows it.
+fn check_assumed_modes(source: &Source<'_>, reading: &mut Reading<'_>) {
+    for unit in reading.spark_units().filter(|unit| unit.question.is_none() && !unit.rewrite.is_held()) {
+        let mode = unit.known_mode.as_deref().or(source.stated.mode.as_deref());
+        for found in &mut unit.rewrite.uses {
+            match (found.assumed_mode, mode) {
+                (Some(_), None) => {
+                    let question = Question::of_mode(&source.stated);
+                    found.object(question.note());
+                    unit.question = Some(question);
+                }
+                (Some("dynamic"), Some("static")) => found.object(
+                    "on a table that Spark made with USING, it also erases the partitions that get no rows: if that is \
+                     meant, overwrite the whole new table, and otherwise set the dynamic mode right before it",
+                ),
+                _ => {}
+            }
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use skein_model::ids::TableName;
 use skein_model::round::{EntryFacts, SourceViews};
 
 use super::any::Source;
-use super::description::views;
+use super::description::{spark_source, views};
 use super::hive::{Origin, description_file};
 
 impl Source {
@@ -32,6 +32,17 @@ impl Source {
             }
             Origin::Metastore(metastore) => metastore.plain_views(tables),
         }
+    }
+
+    /// Those of these tables that Spark made with `USING`.
+    pub fn spark_tables(&self, mut tables: Vec<TableName>) -> Result<Vec<TableName>, Failure> {
+        let Self::Hive(source) = self else { return Ok(tables) };
+        let description = match &source.origin {
+            Origin::Files { config, cached } => description_file(&source.places, config, cached)?.unwrap_or_default(),
+            Origin::Metastore(metastore) => Arc::new(metastore.without_partitions(&tables)?),
+        };
+        tables.retain(|name| description.tables.get(name).is_some_and(spark_source::has_reader));
+        Ok(tables)
     }
 
     /// At least the views of these databases. Those of an Iceberg catalog are not read.

@@ -57,6 +57,7 @@ signatures! { $
     inspect_alone(connection: ConnectionName, dataset: TableName) -> Inspection;
     documentation(connection: ConnectionName, tables: Vec<TableName>) -> Vec<Documentation>;
     plain_views(connection: ConnectionName, tables: Vec<TableName>) -> Vec<TableName>;
+    spark_tables(connection: ConnectionName, tables: Vec<TableName>) -> Vec<TableName>;
     entries(connection: ConnectionName, tables: Vec<TableName>) -> Vec<EntryFacts>;
     views(request: SelectRequest) -> SourceViews;
     list_source(plan: Arc<Plan>) -> SourceFiles;

@@ -190,6 +190,8 @@ impl Shop {
     fn in_repository(&self, policy: &str, (file, old): (&str, &str), script: &str) -> Answer {
         let folder = tempfile::tempdir_in(self.world.root()).expect("it can be made");
         std::fs::write(folder.path().join(file), old).expect("it can be written");
+        std::fs::write(folder.path().join(".skein-engines"), "partitionOverwriteMode: static")
+            .expect("it can be written");
         let script = script.replace("{policy}", &format!("--policy {policy} --catalog skein -o json"));
         let script = script.replace("{engine}", "--hiveserver2 ../spark.yaml --scratch scratch");
         let mut shell = self.node.cli.shell(&format!(

@@ -9,7 +9,7 @@ use crate::names::{Tables, has_same_shape, lost_name, was_partitioned};
 use crate::reader::{Mark, Unit, unchanged};
 use crate::repository::{MODE, Runner};
 use crate::sql::moved::{has_same_layout, repartitioned};
-use crate::sql::rules::{self, UNFILTERED, computed_columns};
+use crate::sql::rules::{self, NAMES_TABLE, UNFILTERED, computed_columns};
 use crate::sql::{Use, early};
 
 pub(crate) const HELD_BY_OTHER: &str = "another part of its statement needs a person";
@@ -76,7 +76,7 @@ fn necessary_edits(tables: &Tables<'_>, found: &Use<'_>, unit: &Unit<'_>) -> Vec
     let is_rule = |change: &str| change == UNFILTERED || change.starts_with(rules::APPLIES_RULE);
     let mut edits: BTreeSet<String> = found.changes.iter().filter(|change| !is_rule(change)).cloned().collect();
     if !found.is_moved && !tables.keeps_name(table) {
-        edits.insert(format!("the table is {}", tables.new_name(table).replace('`', "")));
+        edits.insert(format!("{NAMES_TABLE}{}", tables.new_name(table).replace('`', "")));
     }
     let is_unparsed = unit.sql.is_none() || unit.runner() == Runner::OtherEngine;
     if is_unparsed && !found.writes {

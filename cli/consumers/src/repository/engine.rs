@@ -12,7 +12,7 @@ use super::files::Language;
 use super::runner::Runner;
 use super::settings::is_name_char;
 use super::source::Source;
-use super::stated::{ANSWER, ANSWER_SCOPE, ENGINES, Line, Stated};
+use super::stated::{ANSWER, ANSWER_SCOPE, ENGINES, Line, MODE, MODE_KEY, Stated};
 use crate::Options;
 use crate::code::range_in;
 use crate::edit::COMMENT;
@@ -77,6 +77,20 @@ pub(crate) struct Engine {
 }
 
 impl Question {
+    /// Asks for the mode in which sessions of Spark begin.
+    pub(crate) fn of_mode(stated: &Stated) -> Self {
+        Self {
+            text: format!("An overwrite depends on {MODE}. Which value do your clusters give it?"),
+            file: stated.name.clone(),
+            line: format!("{MODE_KEY}: MODE"),
+            answers: "static, which is Spark's default, or dynamic",
+            choices: &[
+                Choice { label: "static, or they do not set it", value: "static" },
+                Choice { label: "dynamic", value: "dynamic" },
+            ],
+        }
+    }
+
     /// The line that gives this answer, with the folder of its `.skein-engines`. `None` if no line can express its subject.
     pub(crate) fn answer(&self, choice: &Choice) -> Option<String> {
         let (subject, _) = self.line.rsplit_once(": ")?;

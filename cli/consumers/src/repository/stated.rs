@@ -17,7 +17,7 @@ const MAX_BYTES: u64 = 1 << 20;
 /// partitions that get rows.
 pub(crate) const MODE: &str = "spark.sql.sources.partitionOverwriteMode";
 /// Its last part, which is also an option of a DataFrame's writer and a key of `.skein-engines`.
-const MODE_KEY: &str = "partitionOverwriteMode";
+pub(super) const MODE_KEY: &str = "partitionOverwriteMode";
 
 /// A major and a minor version.
 pub(crate) type Version = (u32, u32);
@@ -119,6 +119,7 @@ impl Stated {
             }
             stated.airflow = stated.airflow.or(parsed.airflow);
             stated.spark = stated.spark.or(parsed.spark);
+            stated.mode = stated.mode.or(parsed.mode);
             let line = parsed.lines.pop().map(|line| Line { number: ANSWER, ..line });
             let is_new = |line: &Line| stated.lines.iter().all(|one| one.matcher.as_str() != line.matcher.as_str());
             let line = line.filter(is_new);

@@ -95,8 +95,8 @@ pub(crate) struct Use<'m> {
     pub(crate) lacks_database: bool,
     /// Whether it stands in a `FROM` clause without an alias.
     pub(crate) lacks_alias: bool,
-    /// Whether it is right only in Spark's default mode of overwriting, and does not set that mode.
-    pub(crate) relies_on_default_mode: bool,
+    /// The mode of overwriting that its session must begin in, or it replaces other rows than the old code did.
+    pub(crate) assumed_mode: Option<&'static str>,
     /// A description of the edits.
     pub(crate) changes: BTreeSet<String>,
     /// Why it needs a person.
@@ -162,7 +162,7 @@ impl<'m> Use<'m> {
             is_open: false,
             lacks_database: matches!(named, Named::Perhaps(_)),
             lacks_alias: false,
-            relies_on_default_mode: false,
+            assumed_mode: None,
             changes: BTreeSet::new(),
             obstacles: BTreeSet::new(),
             faults: BTreeSet::new(),
@@ -199,6 +199,13 @@ impl<'m> Use<'m> {
     /// Whether marks can settle its doubts. None helps code that would go on using the old table or its folder.
     pub(crate) fn accepts_mark(&self, tables: &Tables<'_>) -> bool {
         !self.is_pending() || !self.is_folder && tables.keeps_name(self.table)
+    }
+
+    /// Notes that its edit replaces only the partitions that get rows. Hive's tables always do that, and Spark's own in one mode.
+    pub(crate) fn keep_other_partitions(&mut self) {
+        if self.table.is_spark_table {
+            self.assumed_mode = Some("dynamic");
+        }
     }
 
     /// Leaves it to a person, whichever table it names.

@@ -88,18 +88,7 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, read
         let names_partition = partition_columns(table).all(|key| key.successor().is_some_and(is_fixed));
         match site.tables.engine {
             LegacyEngine::Spark => {
-                check_overwrite(found, names_partition, site.known_mode());
-                let is_at_risk = match site.session.dynamic_reach {
-                    DynamicReach::Nowhere => false,
-                    DynamicReach::Programs => gains_partitions(table),
-                    DynamicReach::Everywhere => gains_partitions(table) || was_partitioned(table),
-                };
-                if is_at_risk && names_partition && site.known_mode().is_none() {
-                    found.doubt(
-                        DoubtKind::ClusterMode,
-                        format!("{}, unless its session has that mode", keeps_old_rows()),
-                    );
-                }
+                check_overwrite(found, names_partition, site.known_mode(), site.session.dynamic_reach)
             }
             // Hive always overwrites the partitions that get rows.
             LegacyEngine::Hive if table.is_repartitioned => found.object(repartitioned(table)),
@@ -234,8 +223,13 @@ fn check_on_hive(site: Site<'_, '_>, partition: &[Span], others: &[Use<'_>], fou
 }
 
 /// Checks an overwrite on Spark in `mode`. With `names_partition`, it gives a value to each old partition column.
-pub(crate) fn check_overwrite(found: &mut Use<'_>, names_partition: bool, mode: Option<&str>) {
+pub(crate) fn check_overwrite(found: &mut Use<'_>, names_partition: bool, mode: Option<&str>, reach: DynamicReach) {
     let table = found.table;
+    let may_be_dynamic = match reach {
+        DynamicReach::Nowhere => false,
+        DynamicReach::Programs => gains_partitions(table),
+        DynamicReach::Everywhere => true,
+    };
     let erases = format!("it would erase all other partitions: set {MODE}=dynamic right before it");
     match (names_partition, mode) {
         _ if was_partitioned(table) && table.is_repartitioned => found.object(repartitioned(table)),
@@ -243,7 +237,11 @@ pub(crate) fn check_overwrite(found: &mut Use<'_>, names_partition: bool, mode: 
         (false, Some(_)) => found.object(erases),
         (false, None) => found.doubt(DoubtKind::ClusterMode, format!("{erases}, unless the cluster sets that mode")),
         (true, Some("dynamic")) => found.object(keeps_old_rows()),
-        (true, _) => found.relies_on_default_mode = mode.is_none(),
+        (true, Some(_)) => {}
+        (true, None) if may_be_dynamic => {
+            found.doubt(DoubtKind::ClusterMode, format!("{}, unless its session has that mode", keeps_old_rows()));
+        }
+        (true, None) => found.assumed_mode = Some("static"),
     }
 }
 

@@ -20,6 +20,8 @@ pub(crate) const LACKS_ROWS: &str = "the policy leaves rows out, so `verify` or 
 
 /// Begins the description of an edit that masks or computes a column, whose name follows.
 pub const APPLIES_RULE: &str = "mask or compute as the policy does: ";
+/// Begins the description of an edit that names the new table.
+pub const NAMES_TABLE: &str = "the table is ";
 
 /// Describes the edits that apply the policy's rules in a writer of `table`.
 pub(crate) fn applied(table: &TableMapping) -> impl Iterator<Item = String> {

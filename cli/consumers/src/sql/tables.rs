@@ -11,6 +11,7 @@ use crate::lexer::{FILLER, Kind, Span, Token};
 use crate::names::{MOVED_MARK, Named, WILDCARD, catalog_in, quoted};
 use crate::repository::{Place, Setting, Value};
 use crate::sql::doubt::DoubtKind;
+use crate::sql::rules::NAMES_TABLE;
 
 const FILE_FORMATS: &str = "parquet|orc|avro|json|csv|text";
 
@@ -95,7 +96,7 @@ impl<'m> Site<'_, 'm> {
             rewrite.edits.extend(is_edited.then(|| Edit::insert(range.end, Nesting::EndsValue, MOVED_MARK)));
             return;
         }
-        found.change(format!("the table is {}", new.replace('`', "")));
+        found.change(format!("{NAMES_TABLE}{}", new.replace('`', "")));
         let takes_variable = self.session.database_variable.is_some() && !self.code.text[range.clone()].contains('.');
         if !self.code.has_hole(&range) && !takes_variable || is_folder {
             return rewrite.replace(range, new);
@@ -119,7 +120,7 @@ impl<'m> Site<'_, 'm> {
     fn name_through(&self, catalog: &str, found: &mut Use<'m>, rewrite: &mut Rewrite<'m>) {
         let (range, old) = (found.range.clone(), &found.table.old);
         let prefix = quoted(catalog) + ".";
-        found.change(format!("the table is {catalog}.{old}, so it fails while {old} is a Hive table"));
+        found.change(format!("{NAMES_TABLE}{catalog}.{old}, so it fails while {old} is a Hive table"));
         let name = self.code.filled(range.clone(), |hole| (self.value)(hole).map(|value| value.text));
         let own_catalog = self.tokens.iter().find(|token| token.start == range.start).map(Token::range);
         match (name.matches('.').count(), own_catalog) {

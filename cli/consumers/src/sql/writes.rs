@@ -299,7 +299,10 @@ impl<'m> Writer<'_, '_, 'm> {
         if insert.overwrites {
             match (is_dynamic, table.is_repartitioned && !keys.is_empty()) {
                 (true, true) => return Err("it overwrites the partitions that get rows, and the new table has others: delete those rows, then insert".to_owned()),
-                (true, false) => self.mode("dynamic", "in dynamic mode, or it would erase all other partitions"),
+                (true, false) => {
+                    self.found.keep_other_partitions();
+                    self.mode("dynamic", "in dynamic mode, or it would erase all other partitions");
+                }
                 (false, true) => merges = true,
                 (false, false) => self.mode("static", "in static mode, or old rows would stay when it has none"),
             }
@@ -367,7 +370,7 @@ impl<'m> Writer<'_, '_, 'm> {
         if session.is_mode_unknown {
             self.found.refuse(format!("a branch or a variable sets {MODE}, and it must overwrite {why}"));
         } else if mode == "static" && is_default && !gains_partitions(self.found.table) {
-            self.found.relies_on_default_mode = true;
+            self.found.assumed_mode = Some(mode);
         } else if session.mode.as_deref() != Some(mode) {
             self.found.change(format!("overwrite {why}"));
             self.rewrite.mode = Some(mode);

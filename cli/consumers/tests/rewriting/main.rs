@@ -23,7 +23,7 @@ use skein_model::random::Random;
 
 const STATED: &str = ".skein-engines";
 /// The user's word for code that does not show its engine.
-const ON_SPARK: (&str, &str) = (STATED, "*: spark\nairflow: 2.7");
+const ON_SPARK: (&str, &str) = (STATED, "*: spark\nairflow: 2.7\npartitionOverwriteMode: static");
 
 /// `music.plays` has `song` renamed and a column added, `music.towns` keeps its columns, and `music.people` loses `ssn`.
 fn options() -> Options {

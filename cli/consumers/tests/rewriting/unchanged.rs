@@ -117,7 +117,11 @@ const ONE_PARTITION: &str = "INSERT OVERWRITE TABLE music.towns PARTITION (dt='a
 #[track_caller]
 fn gets_static_mode(first: (&str, &str), other: (&str, &str)) -> bool {
     let text = other.1.replace("MODE", MODE).replace("DYNAMIC", OVERWRITE);
-    let (scan, new) = rewrite_with(&options(), &[first, (other.0, &text)]);
+    let mut all = vec![first, (other.0, text.as_str())];
+    if other.0 != STATED {
+        all.push((STATED, "partitionOverwriteMode: static"));
+    }
+    let (scan, new) = rewrite_with(&options(), &all);
     assert_eq!(scan.uses[0].consumer.state, NeedsEdit, "{other:?}");
     new[0].contains(&format!("SET {MODE}=static"))
 }
@@ -158,12 +162,28 @@ fn a_table_without_partitions_needs_the_static_mode_too() {
 }
 
 #[test]
-fn a_static_overwrite_under_a_kept_name_is_fine_and_the_scan_names_its_assumption() {
-    for (stated, is_assumed) in [("*: spark", true), ("*: spark\npartitionOverwriteMode: static", false)] {
-        let (scan, new) = rewrite_with(&kept_names(), &[("a.sql", ONE_PARTITION), (STATED, stated)]);
-        assert_eq!(scan.uses[0].consumer.state, Fine);
-        assert_eq!(new[0], ONE_PARTITION);
-        assert_eq!(scan.relies_on_static_mode, is_assumed);
+fn static_overwrites_wait_for_one_answer_about_the_clusters_mode() {
+    let moved = ONE_PARTITION.replace("music.towns", "lake.music_v2.cities");
+    let frame = "df.write.insertInto('lake.music_v2.people', overwrite=True)";
+    let mut same_columns = options();
+    same_columns.mapping.tables[2].columns.pop();
+    for (options, job, in_static, in_dynamic) in [
+        (options(), ("a.sql", ONE_PARTITION), NeedsEdit, NeedsEdit),
+        (kept_names(), ("a.sql", ONE_PARTITION), Fine, NeedsEdit),
+        (options(), ("a.sql", moved.as_str()), Moved, NeedsPerson),
+        (options(), ("a.sql", "INSERT OVERWRITE TABLE lake.music_v2.people SELECT 1 AS id"), Moved, NeedsPerson),
+        (same_columns, ("a.py", frame), Moved, NeedsPerson),
+    ] {
+        let other = format!("other/{}", job.0);
+        let (scan, new) = rewrite_with(&options, &[job, (&other, job.1), (STATED, "*: spark")]);
+        assert_eq!(new[0], job.1);
+        assert_eq!(scan.count(NeedsPerson), 2, "{job:?}");
+        let asked: Vec<_> = scan.questions().into_iter().map(|(one, uses)| (one.line.as_str(), uses)).collect();
+        assert_eq!(asked, [("partitionOverwriteMode: MODE", 2)], "{job:?}");
+        for (mode, state) in [("static", in_static), ("dynamic", in_dynamic)] {
+            let stated = format!("*: spark\npartitionOverwriteMode: {mode}");
+            assert_eq!(states(&options, &[job, (STATED, &stated)]), [state], "{job:?} in {mode} mode");
+        }
     }
 }
 
@@ -210,11 +230,24 @@ fn a_table_that_gains_partitions_always_gets_the_static_mode() {
 }
 
 #[test]
-fn the_scan_names_its_assumption_for_a_moved_overwrite_without_a_set() {
+fn an_overwrite_that_sets_its_mode_raises_no_question() {
     let plain = ONE_PARTITION.replace("music.towns", "lake.music_v2.cities");
     let wrapped = format!("SET {MODE}=static;\n{plain};\nRESET {MODE}");
-    for (job, is_assumed) in [(plain, true), (wrapped, false)] {
-        let scan = Scan::of(&files(&[("a.sql", &job), ON_SPARK]), &options());
-        assert_eq!(scan.relies_on_static_mode, is_assumed, "{job}");
+    assert_eq!(states(&options(), &[("a.sql", &wrapped)]), [Moved]);
+    assert_eq!(states(&options(), &[("a.sql", OVERWRITE)]), [NeedsEdit]);
+}
+
+#[test]
+fn a_dynamic_overwrite_of_sparks_own_table_is_edited_only_if_it_ran_in_dynamic_mode() {
+    let mut options = options();
+    options.mapping.tables[1].is_spark_table = true;
+    for job in [("a.sql", OVERWRITE), ("a.py", "df.write.insertInto('music.towns', overwrite=True)")] {
+        assert_eq!(Scan::of(&files(&[job]), &options).questions().len(), 1, "{job:?}");
+        assert_eq!(states(&options, &[job, (STATED, "partitionOverwriteMode: dynamic")]), [NeedsEdit], "{job:?}");
+        let scan = Scan::of(&files(&[job, ON_SPARK]), &options);
+        assert_eq!(scan.uses[0].consumer.state, NeedsPerson, "{job:?}");
+        assert!(scan.uses[0].consumer.note.contains("USING"), "{job:?}");
     }
+    let with_mode = format!("SET {MODE}=dynamic;\n{OVERWRITE}");
+    assert_eq!(states(&options, &[("a.sql", &with_mode), ON_SPARK]), [NeedsEdit]);
 }

@@ -386,6 +386,15 @@ impl SourceReader for Engine {
         in_source("listing views", move |_| source.plain_views(tables)).await
     }
 
+    async fn spark_tables(
+        &self,
+        connection: ConnectionName,
+        tables: Vec<TableName>,
+    ) -> Result<Vec<TableName>, Failure> {
+        let source = self.source(&connection)?;
+        in_source("reading the entries of tables", move |_| source.spark_tables(tables)).await
+    }
+
     async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure> {
         let source = self.source(&plan.source.connection)?;
         in_source("listing a source", move |_| source.list_files(&plan)).await

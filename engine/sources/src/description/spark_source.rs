@@ -49,13 +49,16 @@ pub(crate) fn is_file_source(properties: &Properties) -> bool {
     ["parquet", "orc", "avro", "text", "xml"].contains(&short(&name).trim_end_matches("fileformat"))
 }
 
+/// Whether Spark reads and writes the table without Hive's classes.
+pub(crate) fn has_reader(table: &TableDescription) -> bool {
+    table.properties.get("spark.sql.sources.provider").is_some_and(|name| !name.eq_ignore_ascii_case("hive"))
+}
+
 /// A description with the columns in Spark's properties, if Spark reads the table by those. The metastore's may be placeholders.
 pub(crate) fn own_schema(table: &TableDescription) -> Result<Option<TableDescription>, String> {
     let properties = &table.properties;
     let has_schema = properties.keys().any(|name| name.starts_with(SCHEMA));
-    let has_reader =
-        properties.get("spark.sql.sources.provider").is_some_and(|name| !name.eq_ignore_ascii_case("hive"));
-    let is_sparks = is_text_source(properties) || has_schema && has_reader;
+    let is_sparks = is_text_source(properties) || has_schema && has_reader(table);
     if !is_sparks {
         return Ok(None);
     }

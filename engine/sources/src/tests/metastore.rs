@@ -13,7 +13,7 @@ use skein_model::inspection::TargetState;
 use skein_model::problem::Code;
 use skein_model::round::{ListRequest, PartitionScope};
 use skein_model::source::ReadOptions;
-use thrift::protocol::{TListIdentifier, TOutputProtocol, TType};
+use thrift::protocol::{TListIdentifier, TMapIdentifier, TOutputProtocol, TType};
 
 use super::Warehouse;
 use crate::HiveSource;
@@ -224,6 +224,26 @@ fn an_inspection_asks_the_metastore_only_for_what_the_listing_lacks_and_finds_th
         assert_eq!(inspection, inspect(None));
         calls.try_iter().for_each(drop);
     }
+}
+
+#[test]
+fn a_table_is_sparks_own_if_its_provider_is_not_hive() {
+    let address = stand_in::serve_requests(false, move |call, sequence, request| {
+        let provider = if String::from_utf8_lossy(request).contains("using") { "parquet" } else { "hive" };
+        let properties = |output: &mut Output<'_>| {
+            output.write_map_begin(&TMapIdentifier::new(TType::String, TType::String, 1)).unwrap();
+            output.write_string("spark.sql.sources.provider").unwrap();
+            output.write_string(provider).unwrap();
+            output.write_map_end().unwrap();
+        };
+        let table = |output: &mut Output<'_>| structure(output, |output| field(output, 9, TType::Map, properties));
+        Reaction::Send(reply(call, sequence, TType::Struct, |output| {
+            structure(output, |output| field(output, 1, TType::Struct, table));
+        }))
+    });
+    let source = HiveSource::of_metastore("legacy".into(), config(&[address]), Files::new(Default::default()));
+    let names = ["using", "stored"].map(|name| TableName::new("db", name));
+    assert_eq!(crate::Source::Hive(source).spark_tables(names.to_vec()).unwrap(), names[..1]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Describes a policy's changes for the code that uses its tables, and asks the model about that code.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,8 +8,9 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use skein_decisions::consumers::{Mapping, RewriteQuestion, RewriteReply, TableMapping, ViewMapping};
 use skein_decisions::repositories::newest_tables;
 use skein_ledger::{Migration, State};
+use skein_model::data_plane::Class;
 use skein_model::hash::Hash256;
-use skein_model::ids::{PolicyName, TableName};
+use skein_model::ids::{ConnectionName, PolicyName, TableName};
 use skein_model::problem::Problem;
 use skein_model::round::SourceViews;
 use skein_model::source::ViewDefinition;
@@ -63,7 +64,7 @@ impl MappingCache {
 /// The old and new names, columns and partitions of a policy's tables.
 ///
 /// # Errors
-/// When a plan cannot be read, or this node differs from the fleet in one of the policy's connections.
+/// When a plan cannot be read, the source is unavailable, or this node differs from the fleet in one of the policy's connections.
 pub async fn mapping(core: &Core, name: &PolicyName) -> Result<Mapping, Problem> {
     let found = core.ledger.read(|state| {
         let record = state.policies().get(name)?;
@@ -93,6 +94,7 @@ pub async fn mapping(core: &Core, name: &PolicyName) -> Result<Mapping, Problem>
     let tables = migrations.into_iter().filter(|one| one.is_published() || !views.contains_key(&one.dataset));
     let each = stream::iter(tables).map(|migration| mapped(core, migration));
     mapping.tables = each.buffered(READ_AT_ONCE).try_concat().await?;
+    mark_spark_tables(core, connection, &mut mapping.tables).await?;
     // Without `other_views`, a scan warns and records no views. The cut-over reads them itself.
     match matching(core, &policy, views.keys().cloned().collect()).await {
         Ok(names) => {
@@ -102,6 +104,27 @@ pub async fn mapping(core: &Core, name: &PolicyName) -> Result<Mapping, Problem>
         Err(problem) => warn(&problem.why),
     }
     Ok(core.ledger.read(|state| with_present_facts(state, mapping)))
+}
+
+async fn mark_spark_tables(
+    core: &Core,
+    connection: &ConnectionName,
+    tables: &mut [TableMapping],
+) -> Result<(), Problem> {
+    let partitioned = tables.iter().filter(|table| table.columns.iter().any(|column| column.partition));
+    let names: Vec<TableName> = partitioned.map(|table| table.old.clone()).collect();
+    let found = match core.act(|plane| plane.spark_tables(connection.clone(), names.clone())).await {
+        Ok(found) => BTreeSet::from_iter(found),
+        Err(failure) if failure.class == Class::Permanent => {
+            tracing::warn!(%connection, problem = %failure.problem, "its tables count as Spark's: their entries cannot be read");
+            BTreeSet::from_iter(names)
+        }
+        Err(failure) => return Err(failure.problem),
+    };
+    for table in tables {
+        table.is_spark_table = found.contains(&table.old);
+    }
+    Ok(())
 }
 
 /// Sets the fields that come from the ledger alone, and that change without the tables' rules.

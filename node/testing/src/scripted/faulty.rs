@@ -218,6 +218,7 @@ impl<P: DataPlane> SourceReader for Faulty<P> {
         entries: Inspect,
         views: Select,
         plain_views: Select,
+        spark_tables: Select,
         list_source: ListSource.source.dataset,
         list_partitions: ListSource.dataset,
         witness: Inspect,

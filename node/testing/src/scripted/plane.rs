@@ -268,6 +268,10 @@ impl SourceReader for ScriptedPlane {
         Ok(vec![EntryFacts { can_rename: Some(true), has_grants: Some(false) }; tables.len()])
     }
 
+    async fn spark_tables(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<TableName>, Failure> {
+        Ok(Vec::new())
+    }
+
     async fn plain_views(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<TableName>, Failure> {
         Ok(Vec::new())
     }

@@ -72,6 +72,10 @@ pub struct TableMapping {
     /// Whether the target's partitions are other ones than the source's.
     #[serde(default)]
     pub is_repartitioned: bool,
+    /// Whether the source is a partitioned table that Spark made with `USING`. In static mode, an overwrite of such a table also
+    /// erases the partitions that get no rows.
+    #[serde(default)]
+    pub is_spark_table: bool,
     /// The query of the rows of `skein_source` that the policy keeps; null if it keeps all.
     #[serde(default)]
     pub kept_rows: Option<String>,

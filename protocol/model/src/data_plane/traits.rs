@@ -61,6 +61,10 @@ pub trait SourceReader: Send + Sync + 'static {
     /// Those of these tables that are views without rows of their own. A materialized view of Hive has rows.
     async fn plain_views(&self, connection: ConnectionName, tables: Vec<TableName>) -> Result<Vec<TableName>, Failure>;
 
+    /// Those of these tables that Spark made with `USING`, and that it writes by its own rules instead of Hive's.
+    async fn spark_tables(&self, connection: ConnectionName, tables: Vec<TableName>)
+    -> Result<Vec<TableName>, Failure>;
+
     /// Lists the source's files again, in the form of the plan's fingerprint (row counts may be absent).
     async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure>;
 

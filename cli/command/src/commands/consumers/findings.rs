@@ -1,7 +1,7 @@
 //! The findings of a scan or a verification in a terminal: grouped by their reasons, or one by one with `--verbose`.
 
 use itertools::Itertools;
-use skein_consumers::{APPLIES_RULE, Finding, Scan};
+use skein_consumers::{APPLIES_RULE, Finding, NAMES_TABLE, Scan};
 use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel};
 
 use crate::output::{self, counted, field, one_line};
@@ -92,7 +92,7 @@ fn obstacles(one: &Finding) -> Vec<String> {
 
 /// Its edits in words that are the same for all tables.
 fn general_edits(one: &Finding) -> Vec<String> {
-    let general = |edit: &String| match edit.starts_with("the table is ") {
+    let general = |edit: &String| match edit.starts_with(NAMES_TABLE) {
         true => "name the new table".to_owned(),
         false => edit.clone(),
     };
@@ -173,16 +173,9 @@ pub(super) fn questions<'a>(scans: impl IntoIterator<Item = &'a Scan>) -> String
 
 /// The assumptions of a scan, and what it has set aside.
 fn notes(scan: &Scan) -> String {
-    let mut notes = Vec::new();
-    if scan.relies_on_static_mode {
-        notes.push(
-            "overwrites rely on Spark's default mode. If your clusters set the dynamic one, add `partitionOverwriteMode: dynamic` to .skein-engines"
-                .to_owned(),
-        );
-    }
     // Many uses have the same note, which is about their engine.
     let fine = scan.uses.iter().filter(|one| one.consumer.state == ConsumerState::Fine && !output::is_verbose());
-    notes.extend(fine.map(|one| one.consumer.note.clone()).filter(|note| !note.is_empty()).unique());
+    let mut notes = fine.map(|one| one.consumer.note.clone()).filter(|note| !note.is_empty()).unique().collect_vec();
     let aside: usize = scan.set_aside.iter().map(|one| one.lines.len()).sum();
     if aside > 0 && !output::is_verbose() {
         notes.push(format!("set aside: {}; --verbose says why", counted(aside as u64, "mention")));

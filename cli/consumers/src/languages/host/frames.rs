@@ -12,7 +12,7 @@ use crate::lexer;
 use crate::mentions::has_word;
 use crate::names::{Legacy, Named, has_same_shape, lost_columns, lost_name, old_shape, quoted, was_partitioned};
 use crate::reader::{Reader, Reading, unchanged};
-use crate::repository::{Engine, Runner};
+use crate::repository::{DynamicReach, Engine, Runner};
 use crate::sql::doubt::{Doubt, DoubtKind};
 use crate::sql::moved::{check_catalog, check_overwrite, has_same_layout, repartitioned};
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
@@ -114,7 +114,7 @@ pub(super) fn read<'m>(
         }
         if found.is_moved {
             check_catalog(site.tables, Runner::Spark, &mut found);
-            check_moved(program, call, &mut found);
+            check_moved(program, call, reader.repository.dynamic_reach, &mut found);
         } else if found.is_pending() && found.obstacles.is_empty() {
             let table = found.table;
             let outcome = match method {
@@ -321,6 +321,7 @@ fn write(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<
             return Err("it overwrites the partitions that get rows, and the new table has others".to_owned());
         }
         "overwrite" if was_partitioned(table) => {
+            found.keep_other_partitions();
             found.change("call overwritePartitions, or it would erase all other partitions");
             "overwritePartitions()"
         }
@@ -358,7 +359,7 @@ fn write(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<
 }
 
 /// Checks a call that names the new table. No engine can verify it, so what its text does not show is left to a person.
-fn check_moved(program: &Program<'_>, call: &Call, found: &mut Use<'_>) {
+fn check_moved(program: &Program<'_>, call: &Call, reach: DynamicReach, found: &mut Use<'_>) {
     let table = found.table;
     let method = program.tokens[call.method].text;
     let mut after = program.cursor(call.arguments.end + 1);
@@ -410,7 +411,7 @@ fn check_moved(program: &Program<'_>, call: &Call, found: &mut Use<'_>) {
         }
         ("saveAsTable", Some("overwrite")) => found.object(format!("it would {replaces}")),
         ("insertInto", Some("overwrite")) => {
-            check_overwrite(found, !was_partitioned(table), program.mode_at(call.method + 1).as_deref());
+            check_overwrite(found, !was_partitioned(table), program.mode_at(call.method + 1).as_deref(), reach);
         }
         ("insertInto", Some(_)) | ("saveAsTable", Some("append")) => {}
         _ => found.doubt(DoubtKind::Deletion, format!("it may {replaces}")),

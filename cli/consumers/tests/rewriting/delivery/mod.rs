@@ -174,6 +174,7 @@ fn answers_settle_engines_doubts_mentions_and_unread_parts_also_below_another_en
             "mkdir -p {folder}; cd {folder}; touch .skein-engines; echo 'beeline -u x; spark-sql' >run.sh
              echo 'SELECT song FROM music.plays' >a.sql
              echo 'INSERT OVERWRITE TABLE lake.music_v2.cities PARTITION (dt) SELECT id, dt FROM t' >b.sql
+             echo 'INSERT OVERWRITE TABLE music.towns PARTITION (dt=1) SELECT id FROM t' >static.sql
              echo 'export(\"music.people\")' >c.py
              echo 'SELECT * FROM ${{anything}}' >d.sql"
         ));
@@ -188,8 +189,8 @@ fn answers_settle_engines_doubts_mentions_and_unread_parts_also_below_another_en
             }
             prepared = remote.prepare(&request);
         }
-        assert_eq!(asked.len(), 4, "{:?}", request.answers);
-        assert_eq!(states(&prepared), [Moved, Moved]);
+        assert_eq!(asked.len(), 5, "{:?}", request.answers);
+        assert_eq!(states(&prepared), [Moved, Moved, Moved]);
         assert_eq!(prepared.scan.unread_files, 0);
 
         remote.commit("main", &format!("rm {folder}/c.py"));
