@@ -11,7 +11,7 @@ use skein_policy::{Approval, CutoverRules, StopWriters};
 
 use crate::repositories::ReviewedCommit;
 
-/// The steps of a cut-over. They are in order, except for the last two: see [`CutoverStep::precedes`].
+/// The steps of a cut-over. They are in order, except for the last three: see [`CutoverStep::precedes`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum CutoverStep {
@@ -47,8 +47,10 @@ pub enum CutoverStep {
     SwitchBack,
     /// The tables are handed over, and the writers must stay stopped until the pull requests are merged.
     Merge,
-    /// It was reverted or given up, and the writers must stay stopped until the opposite pull requests are merged.
+    /// It was reverted or given up, and the writers must stay stopped until the base branches have the old code.
     MergeBack,
+    /// A revert was requested, and the command stops the writers before any table goes back.
+    StopBack,
 }
 
 impl CutoverStep {
@@ -61,14 +63,15 @@ impl CutoverStep {
     /// Whether tables or code are on their way back.
     #[must_use]
     pub fn is_reverting(self) -> bool {
-        matches!(self, Self::Revert | Self::MergeBack | Self::SwitchBack)
+        matches!(self, Self::StopBack | Self::Revert | Self::MergeBack | Self::SwitchBack)
     }
 
-    /// Whether it comes before `other`. Stored variants cannot move, so `<` is wrong for the two merges.
+    /// Whether it comes before `other`. Stored variants cannot move, so `<` is wrong for the last three.
     #[must_use]
     pub fn precedes(self, other: Self) -> bool {
         let position = |step| match step {
             Self::Merge => (Self::HandOver, 1),
+            Self::StopBack => (Self::PartlyReverted, 1),
             Self::MergeBack => (Self::Revert, 1),
             step => (step, 0),
         };
@@ -101,7 +104,8 @@ impl CutoverStep {
             Self::Revert => "revert",
             Self::SwitchBack => "move the writers back",
             Self::Merge => "merge the pull requests",
-            Self::MergeBack => "merge the opposite pull requests",
+            Self::MergeBack => "wait for the old code",
+            Self::StopBack => "stop the writers for the revert",
         }
     }
 }
@@ -185,7 +189,7 @@ impl CutoverSettings {
 pub enum CutoverDecision {
     /// The cut-over may begin.
     Approve,
-    /// The writers are stopped. In a step in which the command fails: they were started by hand. In a merge: the right code is in
+    /// The writers are stopped. In a step in which the command fails: its work was done by hand. In a merge: the right code is in
     /// place.
     Confirm,
     /// Give it up.
@@ -221,18 +225,12 @@ pub struct Cutover {
     pub problem: Option<Problem>,
     /// While it is reverted: the tables that go back together. Some may be those of other cut-overs.
     pub reverting: BTreeSet<MigrationId>,
-    /// The pull requests that its approvals cover, by repository.
+    /// The pull requests that its approvals cover, by repository. While it waits for a new approval, those of the last one.
     #[serde(default)]
     pub commits: BTreeMap<String, ReviewedCommit>,
     /// Whether it has a slot and a person aborted it. The fleet then requests no other.
     #[serde(default)]
     pub is_declined: bool,
-    /// The pull requests that people are known to have merged before the hand-over, by repository.
-    #[serde(default)]
-    pub early_merges: BTreeMap<String, ReviewedCommit>,
-    /// Whether a person has confirmed the step `Merge`, so that new code may be live without a merge.
-    #[serde(default)]
-    pub is_code_confirmed: bool,
     /// Why it was given up, while it waits in `MergeBack` for the old code.
     #[serde(default)]
     pub abort_reason: Option<Problem>,
@@ -276,8 +274,6 @@ impl Cutover {
             reverting: BTreeSet::new(),
             commits: BTreeMap::new(),
             is_declined: false,
-            early_merges: BTreeMap::new(),
-            is_code_confirmed: false,
             abort_reason: None,
         }
     }
@@ -302,7 +298,7 @@ impl Cutover {
     pub fn stalling_problem(&self) -> Option<&Problem> {
         use CutoverStep as S;
         match self.step {
-            S::Verify | S::Stop | S::Merge | S::Switch | S::Resume | S::MergeBack | S::SwitchBack => {
+            S::Verify | S::Stop | S::Merge | S::Switch | S::Resume | S::StopBack | S::MergeBack | S::SwitchBack => {
                 self.problem.as_ref()
             }
             // The forge holds the hand-over up. A late writer's problem has another code, and only explains the new proof.
@@ -313,26 +309,16 @@ impl Cutover {
         }
     }
 
-    /// The pull requests whose code may be live, by repository. `MergeBack` settles each before the writers go back.
+    /// Whether it was given up, and its writers wait for the old code.
     #[must_use]
-    pub fn live_pulls(&self) -> BTreeMap<String, ReviewedCommit> {
-        let mut pulls = self.early_merges.clone();
-        pulls.extend(self.commits.clone());
-        pulls
-    }
-
-    /// Whether it is given up, and no forge has shown a merge so far. The forges are asked once more before its writers go on.
-    #[must_use]
-    pub fn may_have_unseen_merge(&self) -> bool {
-        self.step == CutoverStep::Resume
-            && !self.commits.is_empty()
-            && !self.began.contains_key(&CutoverStep::MergeBack)
+    pub fn is_aborting(&self) -> bool {
+        self.step == CutoverStep::MergeBack && !self.began.contains_key(&CutoverStep::HandOver)
     }
 
     /// The step that follows once tables and code are in place: after a hand-over, a revert or an abort.
     #[must_use]
     pub fn after_merges(&self) -> CutoverStep {
-        if !self.began.contains_key(&CutoverStep::HandOver) && self.step == CutoverStep::MergeBack {
+        if self.is_aborting() {
             self.release()
         } else if !self.settings.has_command {
             CutoverStep::Done
@@ -343,13 +329,7 @@ impl Cutover {
         }
     }
 
-    /// The step that gives it up. Stopped writers must not go on with the new code.
-    #[must_use]
-    pub fn way_out(&self) -> CutoverStep {
-        if self.stopped_at.is_some() && !self.early_merges.is_empty() { CutoverStep::MergeBack } else { self.release() }
-    }
-
-    fn release(&self) -> CutoverStep {
+    pub(crate) fn release(&self) -> CutoverStep {
         if self.settings.has_command && self.stopped_at.is_some() { CutoverStep::Resume } else { CutoverStep::Aborted }
     }
 }

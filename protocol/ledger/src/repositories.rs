@@ -63,12 +63,24 @@ pub struct CodeQuestion {
 pub struct CodeAnswer {
     /// The line that scans read as if it were in `.skein-engines`.
     pub line: String,
-    /// Who answered.
+    /// The name of the person who gave it.
     pub by: String,
     /// When, in milliseconds since 1970.
     pub at_millis: u64,
     /// The reason that they gave.
     pub reason: String,
+}
+
+/// A use on the base branch that is wrong while its table is not cut over: it writes the new table, or was edited for a new table that
+/// takes the old one's name.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeployedUse {
+    /// The source table.
+    pub table: TableName,
+    /// The file's path.
+    pub file: String,
+    /// The line, from 1.
+    pub line: u32,
 }
 
 /// The result of scanning and editing a repository once.
@@ -92,6 +104,8 @@ pub struct RepositoryReading {
     pub rules_changed_at: u64,
     /// The lines of answers that the scan was given, and that settle nothing. The ledger forgets those answers.
     pub lapsed_answers: Vec<String>,
+    /// The uses at `heads.base` that need a cut-over, whether or not their tables have had it.
+    pub deployed: Vec<DeployedUse>,
 }
 
 /// A repository that the fleet follows.
@@ -120,14 +134,21 @@ impl FollowedRepository {
         answers.into_iter().map(|answer| answer.line.clone()).collect()
     }
 
-    /// The pull request of its last reading, if that is in this state. Its commit is empty once the branch is deleted.
-    pub(crate) fn pull_in(&self, state: PullState) -> Option<ReviewedCommit> {
+    /// Whether the pull request of its last reading is merged.
+    #[must_use]
+    pub fn is_merged(&self) -> bool {
+        let pull = self.reading.as_ref().and_then(|reading| reading.pull.as_ref());
+        pull.is_some_and(|pull| pull.state == PullState::Merged)
+    }
+
+    /// The pull request of its last reading, if that is open and still has its branch.
+    pub(crate) fn open_pull(&self) -> Option<ReviewedCommit> {
         let reading = self.reading.as_ref()?;
-        let pull = reading.pull.as_ref().filter(|pull| pull.state == state)?;
+        let pull = reading.pull.as_ref().filter(|pull| pull.state == PullState::Open)?;
         Some(ReviewedCommit {
             branch: reading.branch.clone(),
             base_branch: reading.heads.base_branch.clone(),
-            commit: reading.heads.branch.clone().unwrap_or_default(),
+            commit: reading.heads.branch.clone()?,
             url: pull.url.clone(),
         })
     }

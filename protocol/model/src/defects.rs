@@ -245,6 +245,8 @@ catalogue! {
         "A table is still followed after its hand-over.";
     LateWriteIgnored "cutover-late-write-ignored"
         "Nobody lists the source of a table that was handed over.";
+    DeployedCodeIgnored "cutover-deployed-code-ignored"
+        "Writers go back to the old tables although a base branch still writes the new ones.";
     RollbackUndone "cutover-rollback-undone"
         "The next round copies a partition again that was rolled back.";
     RollbackKeepsFiles "cutover-rollback-keeps-files"

@@ -59,6 +59,7 @@ pub(super) fn seen_by(defect: Defect) -> &'static str {
         Defect::UnreadFilesTrusted => "every file is read before a hand-over",
         Defect::RoundAfterHandover => "no round follows a hand-over",
         Defect::LateWriteIgnored => "late writes are alerted",
+        Defect::DeployedCodeIgnored => "writers go back only to the old code",
         Defect::RollbackUndone => "held partitions stay put",
         Defect::LateRemovalPlanned => "the guard refuses no commit",
         Defect::GuardSkipped => "no row is removed after a cut-over",

@@ -16,7 +16,7 @@ pub(crate) const FIRST_SEED: u64 = 11_000_000_000;
 pub(crate) const FAULTS: [&str; 6] =
     ["forge-down", "forge-rate-limit", "forge-answer-lost", "forge-late", "power lost", "pause longer than a session"];
 /// The situations that must come up in it.
-pub(crate) const SITUATIONS: [&str; 7] = [
+pub(crate) const SITUATIONS: [&str; 8] = [
     "question answered",
     "approval of other commits",
     "writers resumed",
@@ -24,6 +24,7 @@ pub(crate) const SITUATIONS: [&str; 7] = [
     "merged by a person",
     "slot missed",
     "pull requests reverted",
+    "old code restored by hand",
 ];
 
 pub(crate) fn run(seed: u64) -> Outcome {

@@ -5,11 +5,14 @@ use skein_ledger::consumers::PullState;
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_protocol::api::CutoverView;
 use skein_protocol::consumers::{RepositoryView, SeenCommits};
-use skein_testing::forge::{Event, MemoryForge};
+use skein_testing::forge::{Event, Job, MemoryForge};
 
 use super::story::REPOSITORIES;
 use crate::client::Call;
 use crate::hosts::Course;
+
+/// A person merges a pull request that Skein has not merged within this time.
+const MERGE_PATIENCE_MILLIS: u64 = 60_000;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Progress {
@@ -18,11 +21,13 @@ pub(super) enum Progress {
     Finished,
 }
 
+#[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct People {
     forge: MemoryForge,
     pub(super) lets_skein_merge: bool,
     pub(super) reverts: bool,
     has_approved: bool,
+    has_begun_revert: bool,
 }
 
 fn ask(course: &mut Course, call: Call) -> Result<Value, String> {
@@ -40,7 +45,7 @@ fn read<T: serde::de::DeserializeOwned>(course: &mut Course, path: &str) -> Resu
 
 impl People {
     pub(super) fn new(forge: MemoryForge, lets_skein_merge: bool, reverts: bool) -> Self {
-        Self { forge, lets_skein_merge, reverts, has_approved: false }
+        Self { forge, lets_skein_merge, reverts, has_approved: false, has_begun_revert: false }
     }
 
     pub(super) fn act(&mut self, course: &mut Course) -> Progress {
@@ -58,16 +63,11 @@ impl People {
                 self.approve(course, &cutover)?;
             }
             CutoverStep::Merge => self.help_to_merge(course, &cutover)?,
-            CutoverStep::MergeBack => {
-                let repository = course.draw.one_of(&REPOSITORIES);
-                // The view may be old, and a third pull request is the draft for the next cut-over.
-                if self.forge.pulls(repository).get(1).is_some_and(|pull| pull.state == PullState::Open) {
-                    // A review takes longer than a late effect. Otherwise no client could avoid a second pull request.
-                    course.wait_between(4_000, 6_000);
-                    self.forge.merge_by_hand(repository);
-                }
-            }
+            CutoverStep::MergeBack => self.restore_old_code(course, &cutover),
             CutoverStep::Done if self.reverts => {
+                if !std::mem::replace(&mut self.has_begun_revert, true) && course.seed.is_multiple_of(4) {
+                    self.forge.commit_moved(REPOSITORIES[0], &Job::writing("probation.sql", &course.tables[..1]));
+                }
                 let migrations = Vec::from_iter(cutover.tables.iter().map(|table| table.migration));
                 ask(course, Call::post("/v1/revert", json!({ "migrations": migrations }).to_string()))?;
             }
@@ -77,18 +77,42 @@ impl People {
         Ok(Progress::Waiting(format!("cut-over {}: {}; {:?}", cutover.number, cutover.summary, cutover.problem)))
     }
 
-    /// Skein neither merges nor accepts a head that is not approved, so a person does both. A person also merges onto a new base.
+    /// Merges the opposite pull requests, and then undoes by hand what they have left.
+    fn restore_old_code(&self, course: &mut Course, cutover: &CutoverView) {
+        // The view may be old, so an open pull request can also be the draft for the next cut-over.
+        let has_opposite = |repository: &&str| {
+            let newest = self.forge.pulls(repository).pop();
+            newest.is_some_and(|pull| pull.state == PullState::Open && pull.branch.contains("_revert_"))
+        };
+        if let Some(repository) = REPOSITORIES.into_iter().find(has_opposite) {
+            self.forge.merge_by_hand(repository);
+        } else if cutover.problem.is_some() {
+            course.wait_between(30_000, 40_000);
+            for repository in REPOSITORIES {
+                if !has_opposite(&repository) && !self.forge.moved_jobs(repository).is_empty() {
+                    self.forge.restore_old_code(repository);
+                    course.tape.mark("old code restored by hand");
+                }
+            }
+        }
+    }
+
+    /// Skein neither merges nor accepts a head that is not approved, so a person does both. A person also merges what is overdue.
     fn help_to_merge(&self, course: &mut Course, cutover: &CutoverView) -> Result<(), String> {
         let mut has_amended = false;
         let mut has_open = false;
-        let has_new_base = cutover.problem.as_ref().is_some_and(|problem| problem.why.contains("not scanned"));
+        let began = cutover.steps.iter().filter_map(|step| step.began_at).max().unwrap_or(cutover.now);
+        let is_overdue = cutover.problem.is_some() && cutover.now > began + MERGE_PATIENCE_MILLIS;
         for approved in &cutover.pull_requests {
             let pulls = self.forge.pulls(&approved.repository);
-            let pull = pulls.first().ok_or("the forge lacks an approved pull request")?;
+            let pull = pulls
+                .iter()
+                .rfind(|pull| !pull.branch.contains("_revert_"))
+                .ok_or("the forge lacks an approved pull request")?;
             let is_amended = pull.head != approved.commit;
             has_amended |= is_amended;
             has_open |= pull.state == PullState::Open;
-            let needs_person = is_amended || has_new_base || !self.lets_skein_merge;
+            let needs_person = is_amended || is_overdue || !self.lets_skein_merge;
             if pull.state == PullState::Open && needs_person && course.draw.chance(30) {
                 self.forge.merge_by_hand(&approved.repository);
             }

@@ -97,6 +97,7 @@ impl Story {
             self.restore_power();
             self.forge.set_down(false);
         }
+        let merges_early = self.merges_early();
         let Self { course, forge, .. } = self;
         let machine = course.draw.index(course.fleet.machines.len());
         let repository = course.draw.one_of(&REPOSITORIES);
@@ -142,10 +143,18 @@ impl Story {
                 forge.set_refusing_merges(repository, is_refusing);
                 format!("{repository} refuses merges: {is_refusing}")
             }
+            17 if is_early && merges_early && forge.merge_by_hand(repository) => {
+                format!("a person merges the pull request of {repository} early")
+            }
             _ => return,
         };
         course.tape.note(machine, &format!("fault: {what}"));
         course.episodes.push(format!("at {:?}: {what}", course.fleet.now));
+    }
+
+    /// Whether people may merge a pull request before the writers are stopped.
+    fn merges_early(&self) -> bool {
+        self.course.seed % 5 == 1
     }
 
     /// The slot is long over, and the writers run on the old tables.
@@ -163,9 +172,13 @@ impl Story {
         for repository in REPOSITORIES {
             let all = self.forge.pulls(repository);
             let merged = all.iter().filter(|pull| pull.state == PullState::Merged).count();
-            let unmoved = self.forge.unmoved_jobs(repository);
-            ensure(merged == pulls && unmoved.is_empty() != self.people.reverts, || {
-                format!("jobs-follow-their-tables: {repository} has {all:?}, and {unmoved:?} use the old tables")
+            let wrong = if self.people.reverts {
+                self.forge.moved_jobs(repository)
+            } else {
+                self.forge.unmoved_jobs(repository)
+            };
+            ensure((merged == pulls || self.merges_early()) && wrong.is_empty(), || {
+                format!("jobs-follow-their-tables: {repository} has {all:?}, and {wrong:?} use the wrong tables")
             })?;
         }
         if self.people.reverts {
@@ -191,11 +204,13 @@ impl Story {
         let mut violations = self.forge.violations();
         let slot = tape.moment(self.slot.start)..tape.moment(self.slot.end);
         let mut are_stopped = false;
+        let mut has_switched = false;
         for (at, event) in self.forge.events() {
             match event {
                 Event::Writers { action } => {
-                    // A node that takes over repeats the command, which stops nothing more.
-                    if action == "stop" && !are_stopped && !slot.contains(&at) {
+                    // A node that takes over repeats the command, which stops nothing more. A revert needs no slot.
+                    has_switched |= action == "switch";
+                    if action == "stop" && !are_stopped && !has_switched && !slot.contains(&at) {
                         violations.push(format!(
                             "stops-in-the-slot: the writers stopped at {:?}",
                             at - tape.moment(Duration::ZERO)

@@ -22,8 +22,8 @@ use crate::sql::{Use, early, rules};
 
 /// The comment above a statement that a model wrote.
 pub(crate) const BY_MODEL: &str = "skein: a model wrote this statement";
-const UNVERIFIED: &str =
-    "a model wrote it, and no engine has verified it: run `skein consumers verify --since REVISION`";
+const UNVERIFIED: &str = "a model wrote it, and no engine has verified it: set the policy's `repositories.verify` if the fleet follows this repository, and \
+     otherwise run `skein consumers verify --since REVISION`";
 
 /// Layout and Skein's own comments do not count.
 pub(crate) fn digest(code: &str) -> Hash256 {

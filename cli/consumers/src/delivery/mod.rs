@@ -81,6 +81,7 @@ pub fn prepare(workshop: &Workshop<'_>, request: &DeliveryRequest) -> Result<Pre
     Ok(PreparedDelivery {
         heads: delivered.heads,
         scan: delivered.recorded,
+        deployed: questions::deployed(&delivered.scan, mapping.keeps_names),
         results,
         questions,
         agent_tried: if delivered.refusal.is_none() { agent_tried } else { None },

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use skein_ledger::consumers::{ConsumerState, UseStanding};
-use skein_ledger::repositories::{CodeChoice, CodeQuestion, MAX_QUESTION_CHARS, MAX_QUESTIONS};
+use skein_ledger::repositories::{CodeChoice, CodeQuestion, DeployedUse, MAX_QUESTION_CHARS, MAX_QUESTIONS};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::shown::shortened;
@@ -16,6 +16,18 @@ pub(super) fn of(scan: &Scan, moving: &BTreeSet<TableName>) -> Vec<CodeQuestion>
     let open = scan.uses.iter().filter(|one| !one.consumer.has_moved());
     let all = open.flat_map(|one| of_use(one, moving)).chain(scan.unread.iter().map(of_unread));
     all.unique_by(|one| one.id.clone()).sorted_by_key(|one| one.choices.is_empty()).take(MAX_QUESTIONS).collect()
+}
+
+/// The uses in the scan of the base branch that are wrong before their table's cut-over. A reader may move early, because the new table
+/// is kept in sync, unless the name that it was edited for is still that of the old table.
+pub(super) fn deployed(base: &Scan, keeps_names: bool) -> Vec<DeployedUse> {
+    let moved = base.uses.iter().filter(|one| one.names_new_table && (one.consumer.writes || keeps_names));
+    let place = |Finding { consumer, .. }: &Finding| DeployedUse {
+        table: consumer.table.clone(),
+        file: shortened(&consumer.file, MAX_QUESTION_CHARS),
+        line: consumer.line,
+    };
+    moved.map(place).dedup().collect()
 }
 
 /// The answers that are marks for a file which is in none of these versions of the code.

@@ -23,15 +23,6 @@ pub fn prepare_revert(workshop: &Workshop<'_>, merged_branch: &str, branch: &str
     settings.message = format!("Use the Hive tables of {} again", settings.policy);
     let checkout = Checkout::of(workshop, NODE, Some(&pull.base))?;
     if checkout.tip(branch)?.is_none() {
-        // An earlier one may have edits for this cut-over, or for a policy that once had the same name.
-        let is_earlier = |other: &Pull| other.request.state == PullState::Merged && other.number != pull.number;
-        if let Some(earlier) = workshop.forge.find_where(workshop.repository, merged_branch, is_earlier)? {
-            let earlier = earlier.request.url;
-            bail!(
-                "{merged_branch} was merged more than once: in {url}, and before that in {earlier}\n\
-                 next: revert by hand each of its pull requests that has edits for this cut-over"
-            );
-        }
         let by_hand = format!("next: revert {url} by hand");
         let Some(start) = start_of(workshop, &checkout, &pull)? else {
             bail!("neither git nor the forge tells at which commit the pull request began\n{by_hand}");
@@ -48,7 +39,7 @@ pub fn prepare_revert(workshop: &Workshop<'_>, merged_branch: &str, branch: &str
         branch: branch.to_owned(),
         title: settings.message,
         description: format!(
-            "The cut-over was reverted, so this rolls back {url}. Merge it before the jobs start again.\n"
+            "The cut-over was reverted or given up, so this rolls back {url}. Merge it before the jobs start again.\n"
         ),
         is_draft: false,
     })

@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use skein_decisions::consumers::{ForgeFailure, RepositoryRef};
+use skein_decisions::cutover::deployed;
 use skein_decisions::cutover::pulls::{self, PullAction, PullFinding};
+use skein_decisions::repositories::branch_of;
 use skein_ledger::consumers::PullState;
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::repositories::ReviewedCommit;
-use skein_ledger::{Entry, State};
+use skein_ledger::{Entry, Migration, State};
 use skein_model::ids::ConnectionName;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::Forges;
@@ -22,7 +24,7 @@ use crate::core::Core;
 const REPOSITORIES_AT_ONCE: usize = 8;
 /// An opposite commit needs a clone.
 const REPOSITORY_LIMIT: Duration = Duration::from_secs(10 * 60);
-/// The writers of an aborted cut-over wait this long at most for a forge that does not answer.
+/// The same for a plain abort, which needs none.
 const LAST_CHECK_LIMIT: Duration = Duration::from_secs(30);
 /// The least pause between two passes.
 pub(super) const PAUSE: Duration = Duration::from_secs(5);
@@ -49,6 +51,10 @@ fn obstacle(why: impl Into<String>) -> Hindrance {
     PullFinding::Obstacle(why.into()).into()
 }
 
+fn unanswered(why: impl Into<String>) -> Hindrance {
+    ForgeFailure::Outage { why: why.into(), retry_after_millis: None }.into()
+}
+
 /// Makes one pass over the repositories for the cut-over's step: a check before the hand-over, and else the merges or their
 /// opposites.
 ///
@@ -56,29 +62,32 @@ fn obstacle(why: impl Into<String>) -> Hindrance {
 /// When a repository keeps the step from ending. That is also recorded as the cut-over's problem.
 pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
     let section = core.ledger.read(|state| state.policies().get(&cutover.policy)?.repositories().cloned());
-    let asked = if cutover.step == CutoverStep::MergeBack { cutover.live_pulls() } else { cutover.commits.clone() };
-    let mut bases: BTreeMap<String, Option<String>> = asked.keys().map(|name| (name.clone(), None)).collect();
-    if cutover.step < CutoverStep::HandOver {
+    let mut bases: BTreeMap<String, Option<String>> = cutover.commits.keys().map(|name| (name.clone(), None)).collect();
+    if cutover.step != CutoverStep::Merge {
         bases.extend(section.iter().flat_map(|all| &all.include).map(|one| (one.name.clone(), one.branch.clone())));
     }
+    let is_plain_abort = || core.ledger.read(|state| deployed::is_plain_abort(state, cutover));
+    let limit = if is_plain_abort() { LAST_CHECK_LIMIT } else { REPOSITORY_LIMIT };
     let mut pause = PAUSE + PAUSE_PER_REPOSITORY * u32::try_from(bases.len()).unwrap_or(u32::MAX);
     let access = forge_access(core, cutover);
     let ask = |(name, base): (String, Option<String>)| {
         let access = access.clone();
-        let pull = asked.get(&name);
+        let pull = cutover.commits.get(&name);
         async move {
             let (forges, connection) = match access {
                 Ok(access) => access,
-                Err(problem) => return (name, Err(obstacle(problem.why))),
+                Err(problem) => return (name, Err(unanswered(problem.why))),
             };
             let visit = Visit { core, cutover, forges, repository: RepositoryRef { connection, name: name.clone() } };
-            let outcome = timeout(REPOSITORY_LIMIT, visit.settle(base.as_deref(), pull)).await;
-            (name, outcome.unwrap_or_else(|_| Err(obstacle("its forge did not answer within ten minutes"))))
+            let outcome = timeout(limit, visit.settle(base.as_deref(), pull)).await;
+            (name, outcome.unwrap_or_else(|_| Err(unanswered("its forge did not answer in time"))))
         }
     };
     let mut outcomes = stream::iter(bases).map(ask).buffered(REPOSITORIES_AT_ONCE);
     let mut findings = Vec::new();
+    let mut is_only_forge = true;
     while let Some((name, outcome)) = outcomes.next().await {
+        is_only_forge &= !matches!(outcome, Err(Hindrance::Pull(_)));
         match outcome {
             Ok(()) => {}
             Err(Hindrance::Pull(finding)) => findings.push((name, finding)),
@@ -94,7 +103,19 @@ pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
         }
     }
     drop(outcomes);
-    let Some((to, mut problem)) = pulls::setback(cutover, &findings, core.now()) else { return Ok(()) };
+    let now = core.now();
+    let Some((to, mut problem)) = core.ledger.read(|state| pulls::setback(state, cutover, &findings, now)) else {
+        return Ok(());
+    };
+    // An outage is not recorded here, because a recorded problem counts as a sign of new code.
+    if is_only_forge && is_plain_abort() {
+        let left = (cutover.since() + deployed::OUTAGE_LIMIT_MILLIS).saturating_sub(now);
+        if left > 0 {
+            return Err(Unsettled { problem, pause: pause.min(Duration::from_millis(left)) });
+        }
+        tracing::warn!(cutover = cutover.number, %problem, "its writers go on without a check of their code");
+        return Ok(());
+    }
     problem.shorten();
     if to != cutover.step || cutover.problem.as_ref() != Some(&problem) {
         let (number, migrations) = (cutover.number, cutover.tables.clone());
@@ -105,32 +126,6 @@ pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
         }
     }
     Err(Unsettled { problem, pause })
-}
-
-/// Whether a person has merged a pull request of an aborted cut-over since the last poll. The others become drafts again.
-///
-/// A forge that cannot be asked shows no merge, so that its outage does not keep the writers stopped.
-pub(super) async fn finds_merge(core: &Core, cutover: &Cutover) -> bool {
-    let unknown = |why: &str| {
-        tracing::warn!(cutover = cutover.number, why, "its writers go on without a check of a pull request");
-        false
-    };
-    let (forges, connection) = match forge_access(core, cutover) {
-        Ok(access) => access,
-        Err(problem) => return unknown(&problem.why),
-    };
-    let is_merged = |(name, approved): (String, ReviewedCommit)| {
-        let repository = RepositoryRef { connection: connection.clone(), name };
-        async move {
-            match forges.pull(&repository, &approved.branch, Some(true)).await {
-                Ok(found) => found.is_some_and(|found| found.pull.state == PullState::Merged),
-                Err(failure) => unknown(&failure.to_string()),
-            }
-        }
-    };
-    let answers = stream::iter(cutover.commits.clone()).map(is_merged).buffer_unordered(REPOSITORIES_AT_ONCE);
-    let any = timeout(LAST_CHECK_LIMIT, answers.any(std::future::ready)).await;
-    any.unwrap_or_else(|_| unknown("the forge did not answer in time"))
 }
 
 /// The policy's forge, if this node has its connection and that still lets the team name these repositories.
@@ -157,7 +152,7 @@ impl Visit<'_> {
     async fn settle(&self, base: Option<&str>, pull: Option<&ReviewedCommit>) -> Result<(), Hindrance> {
         match (self.cutover.step, pull) {
             (CutoverStep::Merge, Some(approved)) => self.merge(approved).await,
-            (CutoverStep::MergeBack, Some(approved)) => self.merge_back(approved).await,
+            (CutoverStep::MergeBack, _) => self.merge_back(base).await,
             (_, approved) => self.check(base, approved).await,
         }
     }
@@ -197,17 +192,39 @@ impl Visit<'_> {
         Err(obstacle(format!("{} is not merged yet", approved.url)))
     }
 
-    async fn merge_back(&self, approved: &ReviewedCommit) -> Result<(), Hindrance> {
+    async fn merge_back(&self, base: Option<&str>) -> Result<(), Hindrance> {
+        let Self { core, cutover, forges, repository } = self;
+        let branch = core.ledger.read(|state| branch_of(state, &cutover.policy, cutover.number));
+        let heads = forges.heads(repository, base, &branch).await?;
         // One that was never merged stays open, as a draft.
-        let original = self.forges.pull(&self.repository, &approved.branch, Some(true)).await?;
-        if !pulls::needs_opposite(self.cutover, &self.repository.name, approved, original.as_ref())? {
-            return Ok(());
+        let newest = forges.pull(repository, &branch, Some(true)).await?;
+        let merged =
+            newest.filter(|found| found.pull.state == PullState::Merged && found.base_branch == heads.base_branch);
+        // An opposite would also roll back the jobs of a table that stays cut over.
+        if let Some(merged) = merged
+            && core.ledger.read(|state| cutover.migrations(state).all(Migration::is_back))
+        {
+            // The merge is recorded first, so that no later outage lets the writers go on.
+            if cutover.is_aborting() && cutover.problem.is_none() {
+                return Err(obstacle(format!("{} was merged", merged.pull.url)));
+            }
+            self.roll_back(&branch, merged.number).await?;
         }
-        let branch = pulls::opposite_branch(approved);
+        core.ledger.read(|state| {
+            let outage = state.followed(&cutover.policy, &repository.name).filter(|followed| followed.is_outage);
+            match (deployed::check_old_code(state, cutover, &repository.name, &heads), outage) {
+                (Err(finding), Some(_)) => Err(unanswered(finding.why())),
+                (checked, _) => checked.map_err(Hindrance::Pull),
+            }
+        })
+    }
+
+    async fn roll_back(&self, merged_branch: &str, number: u64) -> Result<(), Hindrance> {
+        let branch = pulls::opposite_branch(merged_branch, number);
         let opposite = match self.forges.pull(&self.repository, &branch, None).await? {
             Some(found) => found.pull,
             None => {
-                let new = self.forges.prepare_revert(&self.repository, &approved.branch, &branch).await?;
+                let new = self.forges.prepare_revert(&self.repository, merged_branch, &branch).await?;
                 self.require_same_turn()?;
                 self.forges.open(&self.repository, &new).await?
             }

@@ -156,9 +156,6 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> (u64, Option
         }
         Next::Run(action, to) => {
             let run = async {
-                if cutover.may_have_unseen_merge() && forges::finds_merge(core, &cutover).await {
-                    return record(advanced(CutoverStep::MergeBack, None)).await;
-                }
                 let Err(mut problem) = run_command(core, &cutover, action, None).await else {
                     return record(advanced(*to, None)).await;
                 };
@@ -244,6 +241,7 @@ pub async fn run_command(
         let tables = cutover.migrations(state).filter(|table| match action {
             _ if only.is_some() => only == Some(table.id),
             "switch" => table.is_handed_over(),
+            "stop" if cutover.step.is_reverting() => cutover.reverting.contains(&table.id) && cutover.is_last_of(table),
             "revert" => cutover.reverting.contains(&table.id) && cutover.is_last_of(table) && table.is_back(),
             _ => true,
         });

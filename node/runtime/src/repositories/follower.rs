@@ -206,7 +206,9 @@ impl Follower {
 
         if let Some(pull) = prepared.to_open.take() {
             // A cut-over may have moved on during the scan. The next poll then begins again.
-            let Some(present) = self.assignment().filter(|present| present.inputs.branch == pull.branch) else {
+            let is_wanted =
+                |present: &Assignment| present.inputs.branch == pull.branch && !present.inputs.moving.is_empty();
+            let Some(present) = self.assignment().filter(is_wanted) else {
                 return Ok(None);
             };
             match self

@@ -38,7 +38,7 @@ struct FollowerContext {
     mappings: MappingCache,
 }
 
-/// The facts whose change somebody waits for, so that a follower polls at once. The progress of tables is not among them: a
+/// The facts whose change makes a follower poll at once, because a person or a cut-over waits for the scan. The progress of tables is not among them: a
 /// thousand publications would cause a thousand scans.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct WakeKey {

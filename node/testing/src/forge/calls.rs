@@ -47,6 +47,8 @@ pub enum ForgeFault {
     AnswerLost,
     /// The call has its effect after the caller has given up.
     AppliedLate,
+    /// The same, after this time. A storm does not draw it.
+    AppliedAfter(Duration),
 }
 
 impl ForgeFault {
@@ -57,7 +59,7 @@ impl ForgeFault {
             Self::Outage => "forge-down",
             Self::RateLimit => "forge-rate-limit",
             Self::AnswerLost => "forge-answer-lost",
-            Self::AppliedLate => "forge-late",
+            Self::AppliedLate | Self::AppliedAfter(_) => "forge-late",
         }
     }
 
@@ -150,6 +152,9 @@ impl MemoryForge {
                         ForgeFault::AppliedLate => {
                             inner.late.push(LateEffect { due: Instant::now() + LATENESS, apply })
                         }
+                        ForgeFault::AppliedAfter(time) => {
+                            inner.late.push(LateEffect { due: Instant::now() + time, apply })
+                        }
                     }
                     Err(fault.failure())
                 }
@@ -222,7 +227,12 @@ impl Programs for MemoryForge {
         let Some((_, action)) = call.variables.iter().find(|(name, _)| *name == "SKEIN_ACTION") else {
             anyhow::bail!("SKEIN_ACTION is not set");
         };
-        self.note(Event::Writers { action: action.clone() });
+        {
+            let mut inner = self.inner();
+            let files = inner.repositories.values().flat_map(Repository::moved_jobs).collect();
+            inner.note(Event::Deployed { files });
+            inner.note(Event::Writers { action: action.clone() });
+        }
         sleep(LATENCY).await;
         Ok(())
     }

@@ -26,6 +26,8 @@ pub enum Event {
     Merged { repository: String, branch: String, commit: String, by: Merger },
     /// A person approved a cut-over that showed this commit.
     Approved { commit: String },
+    /// These files on the base branches write the new tables, as the writers' command begins.
+    Deployed { files: Vec<String> },
     /// The writers' command ran, or a person did its work.
     Writers { action: String },
 }
@@ -43,9 +45,11 @@ pub(super) fn violations<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<Str
     let mut asked = BTreeSet::new();
     let mut approved = BTreeSet::new();
     let mut are_stopped = false;
+    let mut moved: &[String] = &[];
     for event in events {
         match event {
             Event::Called { .. } => {}
+            Event::Deployed { files } => moved = files,
             Event::Opened { repository, branch } => {
                 if !asked.insert(repository) {
                     violations.push(format!("one-pull-request: {repository} got another one, from {branch}"));
@@ -54,6 +58,10 @@ pub(super) fn violations<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<Str
             }
             Event::Merged { repository, branch, commit, by } => {
                 open.remove(&(repository, branch));
+                // An early merge needs an opposite, or another pull request for later jobs.
+                if *by == Merger::Person {
+                    asked.remove(repository);
+                }
                 if *by == Merger::Skein && !approved.contains(commit) {
                     violations.push(format!("merges-approved: nobody approved {commit} of {repository}"));
                 }
@@ -70,6 +78,11 @@ pub(super) fn violations<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<Str
                         violations.push(format!("writers-wait-for-merges: `{action}` ran while {open:?} were open"));
                     }
                     asked.clear();
+                }
+                if are_stopped && (action == "resume" || action == "revert") && !moved.is_empty() {
+                    violations.push(format!(
+                        "writers-return-to-old-code: `{action}` ran while {moved:?} wrote the new tables"
+                    ));
                 }
                 are_stopped = action == "stop";
             }
@@ -89,7 +102,11 @@ mod tests {
         let writers = |action: &str| Event::Writers { action: action.into() };
         let merged =
             || Event::Merged { repository: "etl".into(), branch: "b".into(), commit: "1".into(), by: Merger::Skein };
+        let deployed = || Event::Deployed { files: vec!["new.sql".into()] };
         let cases = [
+            (vec![writers("stop"), deployed(), writers("switch")], None),
+            (vec![writers("stop"), deployed(), writers("resume")], Some("writers-return-to-old-code")),
+            (vec![writers("stop"), deployed(), writers("revert")], Some("writers-return-to-old-code")),
             (vec![opened(), approved("1"), writers("stop"), merged(), writers("switch"), opened()], None),
             (vec![opened(), approved("1"), writers("stop"), merged(), opened()], Some("one-pull-request")),
             (vec![opened(), approved("2"), writers("stop"), merged()], Some("merges-approved")),

@@ -1,7 +1,8 @@
 //! A forge in memory, with the scheduler that runs its jobs. All nodes of a test share one.
 //!
 //! It has only the guards that every real forge has: a branch has at most one open pull request, and a merge must name the head of
-//! one that is no draft. It does not enforce checks, and knows nothing of approvals or writers, so [`MemoryForge::violations`] judges Skein alone.
+//! one that is no draft. Like GitHub, it also refuses a pull request without a new commit, except [after a squash](MemoryForge::set_squashing).
+//! It does not enforce checks, and knows nothing of approvals or writers, so [`MemoryForge::violations`] judges Skein alone.
 
 mod calls;
 mod history;
@@ -95,6 +96,21 @@ impl MemoryForge {
         self.inner().repository(repository).commit(jobs);
     }
 
+    /// A person commits a job to the base branch that writes the new tables.
+    pub fn commit_moved(&self, repository: &str, job: &Job) {
+        self.inner().repository(repository).commit_moved(job);
+    }
+
+    /// A person points every job on the base branch at the old tables.
+    pub fn restore_old_code(&self, repository: &str) {
+        self.inner().repository(repository).restore_old_code();
+    }
+
+    /// From now on, a repository accepts another pull request from a merged branch, as all forges do after a squash.
+    pub fn set_squashing(&self, repository: &str) {
+        self.inner().repository(repository).squashes = true;
+    }
+
     /// A person adds a commit to the newest pull request. Returns false if that is not open.
     pub fn amend(&self, repository: &str) -> bool {
         self.inner().repository(repository).amend()
@@ -178,6 +194,12 @@ impl MemoryForge {
     #[must_use]
     pub fn unmoved_jobs(&self, repository: &str) -> Vec<String> {
         self.inner().repository(repository).unmoved_jobs()
+    }
+
+    /// The files on a repository's base branch that write the new tables.
+    #[must_use]
+    pub fn moved_jobs(&self, repository: &str) -> Vec<String> {
+        self.inner().repository(repository).moved_jobs()
     }
 
     /// Everything that has happened, in order.

@@ -6,7 +6,7 @@ use skein_decisions::consumers::{DeliveryRequest, ForgeFailure, NewPull, Prepare
 use skein_ledger::consumers::{
     Consumer, ConsumerState, ConsumersReport, PullRequest, PullState, RepositoryScan, ScannedCommit,
 };
-use skein_ledger::repositories::{CodeChoice, CodeQuestion, RepositoryHeads};
+use skein_ledger::repositories::{CodeChoice, CodeQuestion, DeployedUse, RepositoryHeads};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 
@@ -76,6 +76,8 @@ struct Branch {
     head: String,
     /// The uses that it points at the new tables.
     moves: BTreeSet<Use>,
+    /// The uses that its last merge has moved.
+    merged: BTreeSet<Use>,
     /// The uses that it points at the old tables again.
     reverts: BTreeSet<Use>,
 }
@@ -92,6 +94,8 @@ pub(super) struct Repository {
     pub(super) pulls: Vec<Pull>,
     pub(super) has_failing_checks: bool,
     pub(super) refuses_merges: bool,
+    /// Whether a merged branch keeps commits that the base branch lacks.
+    pub(super) squashes: bool,
     /// The record of the source's views that its scans give.
     pub(super) views: Option<ConsumersReport>,
     /// The number of requests that would have run a coding agent.
@@ -126,6 +130,20 @@ impl Repository {
     pub(super) fn commit(&mut self, jobs: &[Job]) {
         self.jobs.extend(jobs.iter().map(|job| (job.file.clone(), job.clone())));
         self.head = self.next_commit();
+    }
+
+    pub(super) fn commit_moved(&mut self, job: &Job) {
+        self.moved.extend(job.tables.iter().map(|table| (job.file.clone(), table.clone())));
+        self.commit(std::slice::from_ref(job));
+    }
+
+    pub(super) fn restore_old_code(&mut self) {
+        self.moved.clear();
+        self.commit(&[]);
+    }
+
+    pub(super) fn moved_jobs(&self) -> Vec<String> {
+        self.moved.iter().map(|(file, _)| file.clone()).collect()
     }
 
     /// Adds a commit to a branch, and so to its open pull request.
@@ -184,6 +202,9 @@ impl Repository {
         let is_open = pull.as_ref().is_some_and(|pull| pull.state == PullState::Open);
         let has_changes = self.branches.get(branch).is_some_and(|branch| !branch.moves.is_subset(&self.moved));
 
+        let deployed = uses.iter().filter(|one| self.moved.contains(one));
+        let deployed = deployed.map(|(file, table)| DeployedUse { table: table.clone(), file: file.clone(), line: 1 });
+        let deployed = deployed.collect();
         let mut questions = BTreeMap::new();
         let mut consumers = Vec::new();
         for one in uses {
@@ -208,6 +229,7 @@ impl Repository {
         PreparedDelivery {
             heads,
             scan: RepositoryScan { consumers, unread_files: 0, pull_request: pull, commit: Some(commit) },
+            deployed,
             questions: questions.into_values().collect(),
             to_open: (delivers && has_changes && !is_open).then(|| new_pull(branch, request.is_draft)),
             views: self.views.clone(),
@@ -224,6 +246,9 @@ impl Repository {
             return Err(refused("the branch has an open pull request already"));
         }
         let head = self.branches.get(&new.branch).ok_or_else(|| refused("there is no such branch"))?.head.clone();
+        if !self.squashes && self.pulls.iter().any(|pull| pull.state == PullState::Merged && pull.head == head) {
+            return Err(refused("the branch has no commit that the base branch lacks"));
+        }
         let number = self.pulls.len() as u64 + 1;
         let pull = Pull { number, branch: new.branch.clone(), head, state: PullState::Open, is_draft: new.is_draft };
         let link = self.link(&pull);
@@ -274,19 +299,25 @@ impl Repository {
         let pull = self.open_pull(name)?;
         pull.state = PullState::Merged;
         let pull = pull.clone();
-        let branch = &self.branches[name];
-        self.moved.extend(branch.moves.iter().cloned());
+        let branch = self.branches.get_mut(name)?;
+        branch.merged = std::mem::take(&mut branch.moves);
+        self.moved.extend(branch.merged.iter().cloned());
         self.moved.retain(|one| !branch.reverts.contains(one));
         self.head = self.next_commit();
         Some(pull)
     }
 
     pub(super) fn prepare_revert(&mut self, merged_branch: &str, branch: &str) -> Result<NewPull, ForgeFailure> {
-        if !self.pulls.iter().any(|pull| pull.branch == merged_branch && pull.state == PullState::Merged) {
+        if self
+            .pulls
+            .iter()
+            .rfind(|pull| pull.branch == merged_branch)
+            .is_none_or(|pull| pull.state != PullState::Merged)
+        {
             return Err(refused("the branch was not merged"));
         }
         if !self.branches.contains_key(branch) {
-            let moves = self.branches[merged_branch].moves.clone();
+            let moves = self.branches[merged_branch].merged.clone();
             self.push(branch).reverts = moves;
         }
         Ok(new_pull(branch, false))

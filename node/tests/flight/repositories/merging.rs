@@ -163,12 +163,12 @@ fn a_revert_opens_the_opposite_pull_requests_once() {
                 sleep(A_WHILE).await;
                 assert_eq!(shop.pull_states(repository), [Merged, Open]);
                 assert_names(&shop.inbox().await, &[repository]);
-                assert_eq!(shop.forge.writer_actions(), ["stop", "switch"]);
+                assert_eq!(shop.forge.writer_actions(), ["stop", "switch", "stop"]);
                 assert!(shop.forge.merge_by_hand(repository));
             }
             shop.reach(1, CutoverStep::Done).await;
             sleep(A_WHILE).await;
-            assert_eq!(shop.forge.writer_actions(), ["stop", "switch", "revert"]);
+            assert_eq!(shop.forge.writer_actions(), ["stop", "switch", "stop", "revert"]);
             assert_eq!(shop.forge.unmoved_jobs(REPORTS), ["daily.sql"]);
             assert_eq!(shop.count(ForgeCall::Merge), 2);
             assert_eq!(shop.step(2), None);

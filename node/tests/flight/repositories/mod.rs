@@ -1,5 +1,6 @@
 //! The fleet follows repositories, and cuts tables and code over together.
 
+mod deployed;
 mod following;
 mod merging;
 mod slots;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_decisions::cutover::deployed::early_moves;
 use skein_decisions::repositories::ScanInputs;
 use skein_ledger::State;
 use skein_ledger::consumers::{PullRequest, PullState};
@@ -23,7 +24,7 @@ pub struct RepositoryView {
     pub pull_request: Option<PullRequest>,
     /// Whether the last scan had the present tables, rules and answers, and no attempt has failed since.
     pub is_current: bool,
-    /// Why it could not be read, or its edits could not be delivered.
+    /// Why it could not be read, why its edits could not be delivered, or where its base branch writes a new table too early.
     pub problem: Option<Problem>,
     /// Whether the problem is an outage of the forge, which ends without a person.
     pub is_outage: bool,
@@ -41,6 +42,7 @@ impl RepositoryView {
         let Some(section) = record.repositories() else { return Vec::new() };
         let inputs = ScanInputs::of(state, record);
         let unread = FollowedRepository::default();
+        let mut early = early_moves(state, record);
         let mut views = Vec::new();
         for repository in &section.include {
             let followed = state.followed(policy, &repository.name).unwrap_or(&unread);
@@ -50,7 +52,7 @@ impl RepositoryView {
                 commit: reading.map(head),
                 pull_request: reading.and_then(|reading| reading.pull.clone()),
                 is_current: inputs.is_current(Some(followed)),
-                problem: followed.problem.clone(),
+                problem: followed.problem.clone().or(early.remove(repository.name.as_str())),
                 is_outage: followed.is_outage,
                 questions: followed.open_questions().cloned().collect(),
                 answers: followed.answers.clone(),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_decisions::cutover::deployed::early_moves;
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::outage::Resource;
 use skein_ledger::policies::PolicyRecord;
@@ -321,7 +322,10 @@ fn summary_of_cutover(judged: &Judgement<'_>, cutover: &Cutover) -> String {
             Some(problem) => format!("waits for a new approval: {}", problem.why),
             None => "waits for an approval".to_owned(),
         },
-        (_, Some(cause)) if matches!(cutover.step, CutoverStep::Merge | CutoverStep::MergeBack) => {
+        (_, Some(cause)) if cutover.step == CutoverStep::MergeBack => {
+            format!("needs its writers to be stopped until the old code is in place: {cause}")
+        }
+        (_, Some(cause)) if cutover.step == CutoverStep::Merge => {
             format!("needs its writers to be stopped until its pull requests are merged: {cause}")
         }
         (Condition::CutoverConfirmation, _) => "waits until its writers are stopped".to_owned(),
@@ -448,6 +452,10 @@ fn of_repositories(state: &State, record: &PolicyRecord) -> Vec<InboxItem> {
             }
             _ => {}
         }
+    }
+    for (name, problem) in early_moves(state, record) {
+        let since = state.followed(policy, name).map_or(record.applied_at, |followed| followed.since_millis);
+        items.push(item(format!("Repository {name} needs a person: {}; {}", problem.why, problem.next), since));
     }
     if let Some((since, problem)) = outages.iter().min_by_key(|(since, _)| *since) {
         let waiting = shown::counted_as(outages.len() as u64, "repository waits", "repositories wait");

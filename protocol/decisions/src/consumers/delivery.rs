@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use skein_ledger::consumers::{ConsumersReport, PullRequest, RepositoryScan, ScannedRepository, StatementResults};
-use skein_ledger::repositories::{CodeQuestion, RepositoryHeads};
+use skein_ledger::repositories::{CodeQuestion, DeployedUse, RepositoryHeads};
 use skein_model::glob::Glob;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
@@ -69,6 +69,8 @@ pub struct PreparedDelivery {
     pub heads: RepositoryHeads,
     /// The scan of their merge, with the newest pull request of Skein's branch.
     pub scan: RepositoryScan,
+    /// The uses on the base branch that need a cut-over.
+    pub deployed: Vec<DeployedUse>,
     /// The results of the verification.
     pub results: StatementResults,
     /// The doubts that are left.

@@ -1,6 +1,7 @@
 //! Decides the next step of a cut-over from the ledger's state and the time.
 
 pub mod blocker;
+pub mod deployed;
 pub mod groups;
 pub mod late;
 pub mod pulls;
@@ -65,14 +66,20 @@ pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
     {
         let next = "let the writers go on with the old tables, and request another cut-over: after removing the cause, or with --skip-blocked";
         return Next::Go(
-            cutover.way_out(),
+            cutover.way_out(state),
             Some(Problem::new(Code::CutoverFailed, format!("cut-over {}", cutover.number), why, next)),
         );
     }
-    if let Some(repository) = cutover.unapproved_repository(state) {
-        let why = format!("the pull request of {repository} was opened, changed or closed after the approval");
-        let (step, problem) = pulls::after_unapproved_change(cutover, why);
-        return Next::Go(step, Some(problem));
+    let changed = cutover.changed_repositories(state);
+    if !changed.is_empty() {
+        let why =
+            format!("the pull request of {} was opened, changed or closed after the approval", changed.join(", "));
+        let (step, mut problem) = pulls::after_unapproved_change(state, cutover, why);
+        problem.shorten();
+        // The next approval also covers the changes that follow the first, so the reason must name them too.
+        if !cutover.lacks_any_approval() || cutover.problem.as_ref() != Some(&problem) {
+            return Next::Go(step, Some(problem));
+        }
     }
     let has_repositories = state.follows_repositories(&cutover.policy);
     let are_done = tables.clone().all(|table| table.task().is_none());
@@ -139,7 +146,9 @@ pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
         S::Switch => Next::Run("switch", S::Done),
         S::Resume => Next::Run("resume", S::Aborted),
         S::Revert => cutover.after_revert(state).map_or(Next::Wait, |step| Next::Go(step, None)),
-        S::SwitchBack => Next::Run("revert", S::Done),
+        S::StopBack => Next::Run("stop", S::Revert),
+        // The writers were also stopped for a revert that every table has refused.
+        S::SwitchBack => Next::Run(if cutover.has_tables_back(state) { "revert" } else { "switch" }, S::Done),
         S::Stop | S::Done | S::Aborted | S::Reverted | S::PartlyReverted => Next::Wait,
     }
 }

@@ -24,7 +24,9 @@ pub enum PullFinding {
 }
 
 impl PullFinding {
-    fn why(&self) -> &str {
+    /// The reason in words.
+    #[must_use]
+    pub fn why(&self) -> &str {
         let (Self::Obstacle(why) | Self::Unapproved(why)) = self;
         why
     }
@@ -96,40 +98,20 @@ pub fn may_merge(state: &State, cutover: &Cutover, repository: &str, base: &str)
     }
 }
 
-/// Whether one of a cut-over's [live pull requests](Cutover::live_pulls) needs an opposite before the writers go back. `found` is
-/// the newest one of its branch.
-///
-/// # Errors
-/// When new code may be live that an opposite pull request would not remove.
-pub fn needs_opposite(
-    cutover: &Cutover,
-    repository: &str,
-    live: &ReviewedCommit,
-    found: Option<&PullStatus>,
-) -> Result<bool, PullFinding> {
-    let Some(found) = found else { return Err(PullFinding::Obstacle(format!("{} was not found", live.url))) };
-    if let Some(earlier) = cutover.early_merges.get(repository).filter(|earlier| earlier.url != found.pull.url) {
-        let why = format!("{} was merged too, so a person must restore the old code", earlier.url);
-        return Err(PullFinding::Obstacle(why));
-    }
-    let is_merged = found.pull.state == PullState::Merged && found.base_branch == live.base_branch;
-    if cutover.is_code_confirmed && !is_merged {
-        let why =
-            format!("the code of {} was put in place without it, so a person must restore the old code", live.url);
-        return Err(PullFinding::Obstacle(why));
-    }
-    Ok(is_merged)
-}
-
-/// The branch of the opposite pull request.
+/// The branch of the pull request that rolls back the one with this number.
 #[must_use]
-pub fn opposite_branch(merged: &ReviewedCommit) -> String {
-    format!("{}_revert", merged.branch)
+pub fn opposite_branch(merged_branch: &str, number: u64) -> String {
+    format!("{merged_branch}_revert_{number}")
 }
 
 /// The step and the problem to record when repositories keep a step from ending. `None` if there are no `findings`.
 #[must_use]
-pub fn setback(cutover: &Cutover, findings: &[(String, PullFinding)], now: u64) -> Option<(CutoverStep, Problem)> {
+pub fn setback(
+    state: &State,
+    cutover: &Cutover,
+    findings: &[(String, PullFinding)],
+    now: u64,
+) -> Option<(CutoverStep, Problem)> {
     if findings.is_empty() {
         return None;
     }
@@ -138,7 +120,7 @@ pub fn setback(cutover: &Cutover, findings: &[(String, PullFinding)], now: u64) 
     };
     let unapproved = findings.iter().find(|(_, finding)| matches!(finding, PullFinding::Unapproved(_)));
     if let Some(finding) = unapproved.filter(|_| cutover.step < CutoverStep::HandOver) {
-        return Some(after_unapproved_change(cutover, in_words(finding)));
+        return Some(after_unapproved_change(state, cutover, in_words(finding)));
     }
     let command = format!("skein cutover --policy {}", cutover.policy);
     let next = match cutover.step {
@@ -147,7 +129,7 @@ pub fn setback(cutover: &Cutover, findings: &[(String, PullFinding)], now: u64) 
              put the code in place in another way, run `{command} --confirm`. To go back, run `{command} --revert`"
         ),
         CutoverStep::MergeBack => format!(
-            "keep the writers stopped, undo any later commit that uses the new tables, and merge the opposite pull requests. If \
+            "keep the writers stopped, merge the opposite pull requests, and undo any other commit that writes the new tables. If \
              you restore the old code in another way, run `{command} --confirm`"
         ),
         _ => "remove the cause, and Skein checks again by itself".to_owned(),
@@ -162,11 +144,11 @@ pub(super) fn has_old_proof(cutover: &Cutover, now: u64) -> bool {
 }
 
 /// A cut-over whose code has changed needs a new approval, and stopped writers do not wait for one.
-pub(super) fn after_unapproved_change(cutover: &Cutover, why: String) -> (CutoverStep, Problem) {
+pub(super) fn after_unapproved_change(state: &State, cutover: &Cutover, why: String) -> (CutoverStep, Problem) {
     let what = format!("cut-over {}", cutover.number);
     if cutover.stopped_at.is_some() {
         let next = "let the writers go on with the old tables; the next cut-over needs a new approval";
-        (cutover.way_out(), Problem::new(Code::CutoverFailed, what, why, next))
+        (cutover.way_out(state), Problem::new(Code::CutoverFailed, what, why, next))
     } else {
         (CutoverStep::Approval, Problem::new(Code::PlanChanged, what, why, "review the change, and approve again"))
     }

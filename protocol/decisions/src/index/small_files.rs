@@ -27,7 +27,7 @@ impl Occasion {
             Some(S::Verify) => Some(Self::Cutover),
             Some(S::LastRound) => Some(Self::LastRound),
             Some(S::Quiet | S::Proof | S::HandOver | S::Switch | S::Revert | S::SwitchBack) => None,
-            Some(S::Merge | S::MergeBack) => None,
+            Some(S::Merge | S::MergeBack | S::StopBack) => None,
         }
     }
 }

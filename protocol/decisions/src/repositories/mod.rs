@@ -37,7 +37,10 @@ impl ScanInputs {
         let policy = &record.policy.name;
         let tables = newest_tables(state, record);
         let cutover = open_cutover(state, policy);
+        // The cut-over rolls pull requests back then, and needs only the scans of the base branches.
+        let only_scans = cutovers_of(state, policy).any(|cutover| cutover.step == CutoverStep::MergeBack);
         let moves = |table: &&Migration| match cutover {
+            _ if only_scans => false,
             _ if table.is_handed_over() => true,
             _ if !table.is_published() => false,
             Some(cutover) => cutover.tables.binary_search(&table.id).is_ok(),
@@ -45,7 +48,7 @@ impl ScanInputs {
         };
         let moving: BTreeSet<TableName> =
             tables.iter().copied().filter(moves).flat_map(Migration::datasets).cloned().collect();
-        let branch = branch_of(state, policy);
+        let branch = branch_of(state, policy, u64::MAX);
         let facts: Vec<TableFacts> = tables.iter().copied().map(TableFacts::of).collect();
         let digest = digest_of(&(record.policy.hash, &branch, &moving, facts));
         Self { branch, moving, rules_changed_at: state.rules_changed_at(policy), digest }
@@ -143,13 +146,12 @@ pub fn unread_repository(state: &State, policy: &PolicyName) -> Option<Problem> 
     Some(Problem::new(Code::WrongPhase, "the code of the jobs", why, "wait until the fleet has scanned it"))
 }
 
-/// The name of Skein's branch. Each cut-over that has handed over or rolled code back is followed by a new one: `skein/shop`,
-/// `skein/shop_2`, and so on. No policy's name has an underscore, so two policies never share a branch.
+/// The name of Skein's branch for the cut-over with this number. Each earlier one that has handed over is followed by a new branch:
+/// `skein/shop`, `skein/shop_2`, and so on. No policy's name has an underscore, so two policies never share a branch.
 #[must_use]
-pub fn branch_of(state: &State, policy: &PolicyName) -> String {
-    let has_used_its_branch = |cutover: &&Cutover| {
-        cutover.began.contains_key(&CutoverStep::Done) || cutover.began.contains_key(&CutoverStep::MergeBack)
-    };
+pub fn branch_of(state: &State, policy: &PolicyName, number: u64) -> String {
+    let has_used_its_branch =
+        |cutover: &&Cutover| cutover.number < number && cutover.began.contains_key(&CutoverStep::Done);
     match cutovers_of(state, policy).filter(has_used_its_branch).count() {
         0 => format!("skein/{policy}"),
         done => format!("skein/{policy}_{}", done + 1),
@@ -165,17 +167,19 @@ pub fn is_draft(state: &State, policy: &PolicyName, now: u64) -> bool {
             let slot = state.policies().get(policy).and_then(PolicyRecord::slot);
             slot.is_some_and(|slot| !slot.at_or_after(now).contains(&now))
         }
-        CutoverStep::Approval | CutoverStep::Resume => true,
+        CutoverStep::Approval | CutoverStep::MergeBack | CutoverStep::Resume => true,
         _ => false,
     }
 }
 
 /// Whether a policy's repositories are followed now. From a hand-over to the end of its cut-over, and during a revert, only
-/// the cut-over touches them.
+/// the cut-over touches them. They are scanned again while its writers wait for the old code.
 #[must_use]
 pub fn is_following(state: &State, record: &PolicyRecord) -> bool {
     let owns_repositories = |cutover: &Cutover| {
-        !cutover.step.is_end() && (cutover.step.is_reverting() || cutover.began.contains_key(&CutoverStep::HandOver))
+        !cutover.step.is_end()
+            && cutover.step != CutoverStep::MergeBack
+            && cutover.began.contains_key(&CutoverStep::HandOver)
     };
     let is_retired = |table: &Migration| table.handover().is_some_and(|handover| handover.retired.is_some());
     record.repositories().is_some()

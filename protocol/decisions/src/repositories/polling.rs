@@ -120,6 +120,7 @@ pub fn reading_outcome(
         refusal: prepared.refusal.map(|why| refusal(repository, &why)),
         rules_changed_at: inputs.rules_changed_at,
         lapsed_answers,
+        deployed: prepared.deployed,
     };
     let report = ConsumersReport {
         repository: repository.to_owned(),

@@ -277,7 +277,7 @@ fn pull_requests_are_ready_only_for_an_approved_cutover_in_its_slot() {
     assert!(is_draft(shop.state(), &policy(), in_slot + 60 * MINUTE));
     shop.advance(CutoverStep::Aborted);
     assert!(is_draft(shop.state(), &policy(), in_slot));
-    assert_eq!(branch_of(shop.state(), &policy()), "skein/p");
+    assert_eq!(branch_of(shop.state(), &policy(), 2), "skein/p");
 }
 
 #[test]

@@ -6,6 +6,7 @@ use skein_model::problem::Code;
 use skein_wire::Format;
 
 use super::{Applied, Stamp, close_batches, next_run, wrong_phase};
+use crate::cutover::CutoverStep;
 use crate::entry::{Answer, Fence};
 use crate::following::{Following, Lag, OpenRound, Publication};
 use crate::migration::{Migration, Phase};
@@ -69,6 +70,7 @@ pub(super) fn open_if_requested(state: &mut State, stamp: Stamp<'_>, id: Migrati
         following
             .is_some_and(|following| following.task.is_some() || following.syncs_requested > following.syncs_answered)
             && migration.can_open_round()
+            && state.cutover_of(migration).is_none_or(|cutover| cutover.step != CutoverStep::StopBack)
     });
     if is_due {
         open(state, stamp, id, None);

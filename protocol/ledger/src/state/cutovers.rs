@@ -1,13 +1,13 @@
 //! Cut-overs, and the progress of their tables.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::defects::{self, Defect};
 use skein_model::ids::PolicyName;
 
 use super::State;
-use crate::consumers::PullState;
 use crate::cutover::{Cutover, CutoverStep};
+use crate::repositories::FollowedRepository;
 use crate::tasks::{Comparison, Depth};
 use crate::{Migration, Phase};
 
@@ -40,20 +40,36 @@ impl Cutover {
         }
     }
 
-    /// A repository whose pull request was opened, changed or closed since the approval. An early merge keeps the approval.
+    /// The repositories whose pull requests were opened, changed or closed since its last approval. An early merge is no change.
     #[must_use]
-    pub fn unapproved_repository(&self, state: &State) -> Option<String> {
-        let has_no_approval = self.step == CutoverStep::Approval && self.approved_by.is_empty();
-        if has_no_approval || self.step >= CutoverStep::HandOver {
-            return None;
+    pub fn changed_repositories(&self, state: &State) -> Vec<String> {
+        let was_never_approved = self.lacks_any_approval() && self.problem.is_none();
+        if was_never_approved || self.step >= CutoverStep::HandOver {
+            return Vec::new();
         }
         let open = state.reviewed_commits(&self.policy);
-        let is_merged = |repository: &str| {
-            let reading = state.followed(&self.policy, repository).and_then(|followed| followed.reading.as_ref());
-            reading.and_then(|reading| reading.pull.as_ref()).is_some_and(|pull| pull.state == PullState::Merged)
-        };
-        let mut repositories = open.keys().chain(self.commits.keys());
-        repositories.find(|name| open.get(*name) != self.commits.get(*name) && !is_merged(name)).cloned()
+        let is_merged = |name: &str| state.followed(&self.policy, name).is_some_and(FollowedRepository::is_merged);
+        let repositories: BTreeSet<&String> = open.keys().chain(self.commits.keys()).collect();
+        let changed =
+            repositories.into_iter().filter(|name| open.get(*name) != self.commits.get(*name) && !is_merged(name));
+        changed.cloned().collect()
+    }
+
+    /// Whether it has not begun, and has no approval that a commit could end.
+    #[must_use]
+    pub fn lacks_any_approval(&self) -> bool {
+        self.step == CutoverStep::Approval && self.approved_by.is_empty()
+    }
+
+    /// Whether the code of its writers must be checked before they go back to the old tables.
+    pub(crate) fn has_code(&self, state: &State) -> bool {
+        !self.commits.is_empty() || state.follows_repositories(&self.policy)
+    }
+
+    /// The step that gives it up. Stopped writers must not go on with the new code.
+    #[must_use]
+    pub fn way_out(&self, state: &State) -> CutoverStep {
+        if self.stopped_at.is_some() && self.has_code(state) { CutoverStep::MergeBack } else { self.release() }
     }
 
     /// How many rounds its tables have had.

@@ -7,7 +7,7 @@ use skein_model::problem::Problem;
 
 use super::State;
 use crate::Migration;
-use crate::consumers::{PullState, RepositoryScan};
+use crate::consumers::RepositoryScan;
 use crate::repositories::{CodeQuestion, FollowedRepository, ReviewedCommit};
 
 impl State {
@@ -17,7 +17,8 @@ impl State {
         self.followed.get(policy)?.get(repository)
     }
 
-    fn all_followed(&self, policy: &PolicyName) -> impl Iterator<Item = (&String, &FollowedRepository)> + use<'_> {
+    /// The records of a policy's repositories, by name.
+    pub fn all_followed(&self, policy: &PolicyName) -> impl Iterator<Item = (&String, &FollowedRepository)> + use<'_> {
         self.followed.get(policy).into_iter().flatten()
     }
 
@@ -34,13 +35,7 @@ impl State {
     /// The head of each open pull request, by repository.
     #[must_use]
     pub fn reviewed_commits(&self, policy: &PolicyName) -> BTreeMap<String, ReviewedCommit> {
-        let mut open = self.pulls_in(policy, PullState::Open);
-        open.retain(|_, pull| !pull.commit.is_empty());
-        open
-    }
-
-    pub(crate) fn pulls_in(&self, policy: &PolicyName, state: PullState) -> BTreeMap<String, ReviewedCommit> {
-        self.all_followed(policy).filter_map(|(name, record)| Some((name.clone(), record.pull_in(state)?))).collect()
+        self.all_followed(policy).filter_map(|(name, record)| Some((name.clone(), record.open_pull()?))).collect()
     }
 
     /// The recorded scans that the fleet has made itself, each with its repository's name and record.

@@ -140,3 +140,35 @@ fn a_script_in_git_lfs_is_not_understood_until_a_person_has_checked_it() {
     let answers = questions.iter().map(|one| one.choices[0].line.clone()).collect();
     assert_eq!(remote.prepare(&DeliveryRequest { answers, ..request() }).questions, []);
 }
+
+fn deployed(remote: &Remote, request: &DeliveryRequest) -> Vec<String> {
+    remote.prepare(request).deployed.iter().map(|one| format!("{}:{} {}", one.file, one.line, one.table)).collect()
+}
+
+#[test]
+fn only_writers_of_new_tables_on_the_base_branch_count_as_deployed() {
+    let remote = Remote::with(&format!("{READER}; echo 'INSERT INTO music.towns SELECT * FROM other.towns' >w.sql"));
+    let first = remote.opened(remote.prepare(&request()));
+    assert!(remote.run("git show origin/skein/p:w.sql").contains("lake.music_v2.towns"));
+    assert_eq!(first.deployed, []);
+    assert_eq!(deployed(&remote, &request()), [""; 0]);
+
+    remote.commit("main", "printf 'SELECT 1;\\nINSERT INTO lake.music_v2.towns SELECT * FROM other.towns' >new.sql");
+    let only_scan = DeliveryRequest { moving: [].into(), ..request() };
+    for request in [&request(), &only_scan] {
+        assert_eq!(deployed(&remote, request), ["new.sql:2 music.towns"]);
+    }
+    remote.merge("--squash");
+    assert_eq!(deployed(&remote, &only_scan), ["new.sql:2 music.towns", "w.sql:1 music.towns"]);
+}
+
+#[test]
+fn where_names_are_kept_only_edited_uses_count_as_deployed() {
+    let remote = Remote::with(
+        "echo '*: spark' >.skein-engines; echo 'INSERT INTO music.towns SELECT * FROM other.towns' >plain.sql
+         echo 'SELECT id FROM music.towns /* iceberg */' >edited.sql",
+    );
+    let mut request = DeliveryRequest { moving: [].into(), ..request() };
+    request.mapping.keeps_names = true;
+    assert_eq!(deployed(&remote, &request), ["edited.sql:1 music.towns"]);
+}

@@ -6,7 +6,7 @@ use axum::Json;
 use futures::stream::{self, StreamExt};
 use skein_decisions::cutover::revert::RevertLoss;
 use skein_ledger::access::Permission;
-use skein_ledger::{Entry, Migration};
+use skein_ledger::{Entry, Migration, State};
 use skein_model::problem::Problem;
 use skein_node_runtime::core::recording;
 use skein_node_runtime::cutover::revert;
@@ -87,7 +87,25 @@ async fn preview(api: &Api, caller: &Caller, asked: &RevertRequest) -> Result<Re
         tables.push(RevertTable { migration: id, dataset, target, loss });
     }
     let view = RevertView::of(tables, refused, staying, cutovers, asked.others);
-    Ok(RevertView { problem: split.err().or(view.problem), ..view })
+    let notes = api.core.ledger.read(|state| notes(state, &view.cutovers));
+    Ok(RevertView { problem: split.err().or(view.problem), notes, ..view })
+}
+
+fn notes(state: &State, numbers: &[u64]) -> Vec<String> {
+    let mut cutovers = numbers.iter().filter_map(|number| state.cutovers().get(number));
+    let mut notes = Vec::new();
+    notes.push(if cutovers.clone().all(|cutover| cutover.stops_for_revert(state)) {
+        "Skein first stops the writers with the connection's command."
+    } else {
+        "Stop the writers of the new tables first."
+    });
+    if cutovers.any(|cutover| state.follows_repositories(&cutover.policy)) {
+        notes.push(
+            "Skein opens the opposite of each merged pull request. The writers must stay stopped until you have merged those, and \
+             no base branch writes the new tables.",
+        );
+    }
+    notes.into_iter().map(str::to_owned).collect()
 }
 
 async fn loss(api: &Api, table: &Migration) -> Result<Option<RevertLoss>, Problem> {

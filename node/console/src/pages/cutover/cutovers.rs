@@ -56,7 +56,9 @@ fn badge(cutover: &CutoverView) -> Markup {
         CutoverStep::Done => ("good", "✓", "done"),
         CutoverStep::Aborted => ("over", "–", "aborted"),
         CutoverStep::Reverted | CutoverStep::PartlyReverted => ("back", "↶", cutover.step.name()),
-        CutoverStep::Revert | CutoverStep::MergeBack | CutoverStep::SwitchBack => ("asks", "↶", "being reverted"),
+        CutoverStep::StopBack | CutoverStep::Revert | CutoverStep::MergeBack | CutoverStep::SwitchBack => {
+            ("asks", "↶", "being reverted")
+        }
         _ if cutover.waits_for.is_some() => ("asks", "?", "needs a person"),
         _ => ("runs", "▶", "under way"),
     };
@@ -187,7 +189,13 @@ fn words(cutover: &CutoverView, decision: CutoverDecision) -> (&'static str, &'s
             "The writers are stopped",
             "The last changes are copied, and the tables are cut over once their sources are quiet.",
         ),
-        CutoverDecision::Confirm if matches!(cutover.step, CutoverStep::Merge | CutoverStep::MergeBack) => {
+        CutoverDecision::Confirm if cutover.step == CutoverStep::StopBack => {
+            ("confirm", "The writers are stopped", "The command is not run again, and the tables are reverted.")
+        }
+        CutoverDecision::Confirm if cutover.step == CutoverStep::MergeBack => {
+            ("confirm", "The old code is in place", "Skein stops checking the repositories, and the writers may start.")
+        }
+        CutoverDecision::Confirm if cutover.step == CutoverStep::Merge => {
             ("confirm", "The pull requests are merged", "Skein stops waiting for them, and the writers may start.")
         }
         CutoverDecision::Confirm => {

@@ -61,7 +61,7 @@ impl Core {
     /// Whether this node takes a cut-over's next step. If no node qualifies, the leader still lets it time out and resumes its writers.
     pub(crate) fn drives(&self, state: &State, cutover: &Cutover, next: &Next) -> bool {
         let record = state.policies().get(&cutover.policy);
-        if (matches!(next, Next::AskForges(_)) || cutover.may_have_unseen_merge())
+        if matches!(next, Next::AskForges(_))
             && let Some(needs) = record.map(PolicyRecord::repository_needs)
             && let Some(steward) = self.steward(state, &needs)
         {

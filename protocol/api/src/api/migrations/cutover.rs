@@ -175,7 +175,8 @@ pub struct PullView {
 
 impl PullView {
     fn all(state: &State, cutover: &Cutover) -> Vec<Self> {
-        let mut pulls = cutover.commits.clone();
+        let mut pulls =
+            if cutover.lacks_any_approval() { std::collections::BTreeMap::new() } else { cutover.commits.clone() };
         if cutover.step == CutoverStep::Approval {
             pulls.extend(state.reviewed_commits(&cutover.policy));
         }
@@ -294,7 +295,7 @@ impl CutoverView {
             (_, S::MergeBack) => {
                 let given_up = cutover.abort_reason.as_ref().map(|reason| format!("given up ({})", reason.why));
                 let cause = given_up.as_deref().unwrap_or("its tables are back");
-                format!("{cause}; the writers must stay stopped until the opposite pull requests are merged")
+                format!("{cause}; the writers must stay stopped until the base branches have the old code")
             }
             (_, S::Approval) => "begins as soon as its tables are idle".to_owned(),
             (_, S::Done) => format!("done at {}", shown::time(cutover.since())),

@@ -53,6 +53,9 @@ pub struct RevertView {
     pub staying: Vec<TableName>,
     /// The numbers of its cut-overs. They stay open until every table is back.
     pub cutovers: Vec<u64>,
+    /// The effects on writers and repositories, as sentences.
+    #[serde(default)]
+    pub notes: Vec<String>,
     /// Identifies the writes that would be given up. Any further write changes it.
     pub give_up: Option<String>,
     /// In a dry run: why it cannot begin, even if those writes are given up.
@@ -87,7 +90,7 @@ impl RevertView {
         staying.sort();
         let problem = refused.first().map(|refused| refused.problem.clone());
         let answer = ActionAnswer { refused, ..ActionAnswer::default() };
-        let mut view = Self { answer, tables, staying, cutovers, give_up: None, problem };
+        let mut view = Self { answer, tables, staying, cutovers, notes: Vec::new(), give_up: None, problem };
         let versions: Vec<String> = view
             .losses()
             .map(|(table, RevertLoss { version, .. })| {

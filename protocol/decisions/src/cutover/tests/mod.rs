@@ -131,6 +131,11 @@ impl Shop {
     }
 
     fn read_with(&mut self, commit: &str, pull_state: PullState, consumers: Vec<Consumer>) {
+        let outcome = self.outcome(commit, pull_state, consumers);
+        self.record_outcome(outcome);
+    }
+
+    fn outcome(&self, commit: &str, pull_state: PullState, consumers: Vec<Consumer>) -> RepositoryOutcome {
         let state = &self.scenario.state;
         let followed = state.followed(&"p".into(), "data/etl");
         let inputs = ScanInputs::of(state, &state.policies()[&"p".into()]);
@@ -146,9 +151,7 @@ impl Shop {
             ..RepositoryReading::default()
         };
         let scan = Some(RepositoryScan { consumers, ..RepositoryScan::default() });
-        let outcome =
-            RepositoryOutcome::Read { reading, report: ConsumersReport { scan, ..ConsumersReport::default() } };
-        self.record_outcome(outcome);
+        RepositoryOutcome::Read { reading, report: ConsumersReport { scan, ..ConsumersReport::default() } }
     }
 
     fn record_outcome(&mut self, outcome: RepositoryOutcome) {
@@ -221,7 +224,7 @@ impl Shop {
     }
 
     fn find(&self, finding: PullFinding, now: u64) -> (S, Problem) {
-        pulls::setback(self.cutover(), &[("data/etl".to_owned(), finding)], now).unwrap()
+        pulls::setback(&self.scenario.state, self.cutover(), &[("data/etl".to_owned(), finding)], now).unwrap()
     }
 
     fn record_obstacle(&mut self) {
@@ -266,7 +269,7 @@ fn writers_are_stopped_only_in_the_slot() {
     assert!(Blocker::of_cutover(&shop.scenario.state, shop.cutover(), BEFORE).unwrap().is_routine);
 
     // A new leader finds the recorded step only after the slot.
-    assert_eq!(Shop::at(S::Stop, settings()).advance(AFTER), S::Resume);
+    assert_eq!(Shop::at(S::Stop, settings()).advance(AFTER), S::MergeBack);
     assert_eq!(Shop::at(S::LastRound, settings()).advance(AFTER), S::Quiet, "stopped writers are not sent back");
 }
 
@@ -317,9 +320,10 @@ fn a_changed_or_closed_pull_request_needs_a_new_approval_or_aborts_once_the_writ
                 assert_refused(shop.go(forward, None), Code::WrongPhase);
             }
             let is_stopped = step >= S::Stop;
-            assert_eq!(shop.advance(INSIDE), if is_stopped { S::Resume } else { S::Approval }, "{step:?}");
+            assert_eq!(shop.advance(INSIDE), if is_stopped { S::MergeBack } else { S::Approval }, "{step:?}");
             assert_eq!(shop.cutover().approved_by.is_empty(), !is_stopped);
-            assert!(shop.cutover().problem.as_ref().unwrap().why.contains("data/etl"));
+            let reason = if is_stopped { &shop.cutover().abort_reason } else { &shop.cutover().problem };
+            assert!(reason.as_ref().unwrap().why.contains("data/etl"));
         }
     }
 }
@@ -340,7 +344,7 @@ fn a_writer_that_is_committed_after_the_stop_aborts() {
     let mut shop = Shop::at(S::Quiet, settings());
     let job = Consumer::new(TableName::new("d", "a"), "new.sql".to_owned(), ConsumerState::NeedsPerson);
     shop.read_with("one", PullState::Open, vec![Consumer { writes: true, ..job }]);
-    assert_eq!(shop.advance(INSIDE), S::Resume);
+    assert_eq!(shop.advance(INSIDE), S::MergeBack);
 }
 
 #[test]
@@ -382,7 +386,7 @@ fn a_finding_sends_a_cut_over_only_as_far_back_as_its_step_allows() {
     assert_eq!(Shop::at(S::Verify, settings()).find(unapproved(), INSIDE).0, S::Approval);
     assert_eq!(Shop::at(S::Merge, settings()).find(unapproved(), INSIDE).0, S::Merge);
     let proved = Shop::at(S::Proof, settings());
-    assert_eq!(proved.find(unapproved(), INSIDE).0, S::Resume);
+    assert_eq!(proved.find(unapproved(), INSIDE).0, S::MergeBack);
     let began = proved.cutover().since();
     assert_eq!(proved.find(PullFinding::Obstacle(String::new()), began).0, S::Proof);
     assert_eq!(proved.find(PullFinding::Obstacle(String::new()), began + HOUR).0, S::LastRound);
@@ -406,6 +410,11 @@ fn a_revert_takes_all_tables_and_moves_the_writers_only_after_the_opposite_pull_
         assert_refused(shop.revert(1), Code::WrongPhase);
         assert_eq!(shop.revert(2), Answer::Applied);
         shop.finish_work();
+        if step == S::Done {
+            assert_eq!(shop.next(AFTER), Next::Run("stop", S::Revert));
+            assert!(shop.cutover().migrations(&shop.scenario.state).all(Migration::is_handed_over));
+            assert_eq!(shop.advance(AFTER), S::Revert);
+        }
         assert_eq!(shop.advance(AFTER), S::MergeBack);
         assert_eq!(shop.next(AFTER), Next::AskForges(S::SwitchBack));
         assert_eq!(shop.advance(AFTER), S::SwitchBack);
@@ -421,7 +430,7 @@ fn the_fleet_asks_again_after_a_failure_but_not_after_a_persons_abort() {
     assert_eq!(Shop::requested(settings()).due(), None);
 
     let mut failed = Shop::at(S::Stop, settings());
-    assert_eq!([failed.advance(AFTER), failed.advance(AFTER)], [S::Resume, S::Aborted]);
+    assert_eq!([(); 3].map(|()| failed.advance(AFTER)), [S::MergeBack, S::Resume, S::Aborted]);
     assert!(failed.due().is_some());
 
     let mut declined = Shop::requested(settings());

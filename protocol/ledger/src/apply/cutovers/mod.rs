@@ -12,7 +12,6 @@ use skein_wire::Format;
 use super::{Applied, Stamp, allowed, rounds, tasks, wrong_phase};
 use crate::access::forbidden;
 use crate::access::tables::is_same_person;
-use crate::consumers::PullState;
 use crate::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use crate::entry::{Answer, AppliedPolicy};
 use crate::migration::history::{HistoryEvent, with_reason};
@@ -80,7 +79,7 @@ pub(super) fn keeps_window(state: &State, policy: &AppliedPolicy) -> Result<(), 
 }
 
 impl Cutover {
-    /// Refuses a decision that its step does not allow, or that must be somebody else's.
+    /// Refuses a decision that its step does not allow, or that another person must make.
     ///
     /// # Errors
     /// `WRONG_PHASE` or `FORBIDDEN`.
@@ -93,7 +92,8 @@ impl Cutover {
             }
             CutoverDecision::Confirm if matches!(self.step, S::Merge | S::MergeBack) => self.problem.is_some(),
             CutoverDecision::Confirm if self.settings.has_command => {
-                matches!(self.step, S::Stop | S::Switch | S::Resume | S::SwitchBack) && self.problem.is_some()
+                matches!(self.step, S::Stop | S::Switch | S::Resume | S::StopBack | S::SwitchBack)
+                    && self.problem.is_some()
             }
             CutoverDecision::Confirm => self.step == S::Stop,
             CutoverDecision::Abort => self.step < S::HandOver,
@@ -103,11 +103,6 @@ impl Cutover {
             return Err(Problem::new(Code::WrongPhase, what, why, "`skein cutovers` shows what it waits for"));
         }
         if decision == CutoverDecision::Approve { self.needs_another(state, actor) } else { Ok(()) }
-    }
-
-    fn forget_approvals(&mut self) {
-        self.approved_by.clear();
-        self.commits.clear();
     }
 
     /// Refuses an approval by a person who has requested or approved the cut-over. All authors of a policy with a slot have
@@ -196,12 +191,12 @@ pub(super) fn decided(
     match decision {
         CutoverDecision::Approve => cover_commits(state, &mut cutover, commits)?,
         CutoverDecision::Confirm => {
-            if let Some(repository) = cutover.unapproved_repository(state) {
-                let why = format!("the pull request of {repository} has changed since the approval");
+            let changed = cutover.changed_repositories(state);
+            if !changed.is_empty() {
+                let why = format!("the pull request of {} has changed since the approval", changed.join(", "));
                 let next = "let the writers go on with the old tables, and have it approved again";
                 return Err(Problem::new(Code::PlanChanged, format!("cut-over {number}"), why, next));
             }
-            cutover.is_code_confirmed |= cutover.step == CutoverStep::Merge;
         }
         CutoverDecision::Abort => cutover.is_declined = cutover.settings.has_slot,
     }
@@ -209,10 +204,13 @@ pub(super) fn decided(
     let (event, to) = match (decision, cutover.step) {
         (CutoverDecision::Approve, _) => (HistoryEvent::CutoverApproved { number, reason: given }, None),
         (CutoverDecision::Abort, _) => {
-            (HistoryEvent::CutoverGivenUp { number, reason: given }, Some(cutover.way_out()))
+            (HistoryEvent::CutoverGivenUp { number, reason: given }, Some(cutover.way_out(state)))
         }
         (CutoverDecision::Confirm, CutoverStep::Stop) => {
             (HistoryEvent::WritersStopped { number, reason: given }, Some(CutoverStep::LastRound))
+        }
+        (CutoverDecision::Confirm, CutoverStep::StopBack) => {
+            (HistoryEvent::WritersStopped { number, reason: given }, Some(CutoverStep::Revert))
         }
         (CutoverDecision::Confirm, CutoverStep::Merge | CutoverStep::MergeBack) => {
             (HistoryEvent::MergesConfirmed { number, reason: given }, Some(cutover.after_merges()))
@@ -250,8 +248,9 @@ fn cover_commits(state: &State, cutover: &mut Cutover, seen: &BTreeMap<String, S
         let next = "review the pull request, and approve again (with its commit in `commits.confirmed` in the API)";
         return Err(Problem::new(Code::PlanChanged, format!("cut-over {}", cutover.number), why, next));
     }
-    if cutover.unapproved_repository(state).is_some() {
-        cutover.forget_approvals();
+    if cutover.approved_by.is_empty() || !cutover.changed_repositories(state).is_empty() {
+        cutover.approved_by.clear();
+        cutover.commits.clear();
     }
     cutover.commits.extend(open);
     Ok(())
@@ -283,9 +282,9 @@ pub(super) fn advanced(
         (S::Stop, S::Stop | S::LastRound) | (S::Switch, S::Switch) | (S::Resume, S::Resume) => {
             cutover.settings.has_command
         }
-        (S::Resume, S::MergeBack) => cutover.may_have_unseen_merge(),
         (S::Revert, _) => cutover.after_revert(state) == Some(to),
-        (S::SwitchBack, S::SwitchBack | S::Done)
+        (S::StopBack, S::StopBack | S::Revert)
+        | (S::SwitchBack, S::SwitchBack | S::Done)
         | (S::Quiet, S::LastRound)
         | (S::Switch, S::Done)
         | (S::Resume, S::Aborted) => true,
@@ -295,12 +294,13 @@ pub(super) fn advanced(
         (S::HandOver, S::Switch | S::Done) => cutover.commits.is_empty() && is_handed_over(),
         (S::HandOver, S::Merge) => !cutover.commits.is_empty() && is_handed_over(),
         (S::Merge | S::MergeBack, _) => to == cutover.after_merges(),
-        (from, _) => from < S::HandOver && to == cutover.way_out(),
+        (from, _) => from < S::HandOver && to == cutover.way_out(state),
     };
     let is_there = |table: &Migration| cutover.is_last_of(table) && table.is_published();
     let begins_work = matches!(to, S::Verify | S::LastRound | S::Proof | S::HandOver);
-    let is_unapproved =
-        matches!(to, S::Verify | S::Stop | S::HandOver) && cutover.unapproved_repository(state).is_some();
+    let is_unapproved = matches!(to, S::Verify | S::Stop | S::HandOver)
+        && !cutover.lacks_any_approval()
+        && !cutover.changed_repositories(state).is_empty();
     if cutover.turn != turn || !fits || is_unapproved || begins_work && !cutover.migrations(state).all(is_there) {
         let why = format!("it is at the step `{}`, and its tables do not allow `{}`", cutover.step.name(), to.name());
         return Err(Problem::new(
@@ -332,22 +332,16 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
         return reverts::ended(state, stamp, cutover);
     }
     if to == S::Approval {
-        cutover.forget_approvals();
+        cutover.approved_by.clear();
         cutover.began.clear();
     } else if from == S::Approval && to == S::Verify && cutover.approved_by.is_empty() {
         // It needs no approval, but its writers must still wait for the pull requests.
         cutover.commits = state.reviewed_commits(&cutover.policy);
     }
-    if to == S::Stop {
-        // Every reading is current here, also one from before the request.
-        for (repository, merged) in state.pulls_in(&cutover.policy, PullState::Merged) {
-            cutover.early_merges.entry(repository).or_insert(merged);
-        }
-    }
     let is_first = cutover.began.insert(to, stamp.at_millis).is_none();
     let gives_up = from < S::HandOver && matches!(to, S::MergeBack | S::Resume | S::Aborted);
     // A note on a late writer stays until the proof holds, and the reason for giving up stays for good.
-    let keeps = matches!(to, S::Quiet | S::Proof | S::Aborted) || from == S::Resume;
+    let keeps = matches!(to, S::Quiet | S::Proof | S::Aborted);
     cutover.problem = problem.or(cutover.abort_reason.take()).or(cutover.problem.filter(|_| keeps));
     if to == S::LastRound || to == S::Stop && cutover.settings.has_command {
         cutover.stopped_at.get_or_insert(stamp.at_millis);

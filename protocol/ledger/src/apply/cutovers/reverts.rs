@@ -52,8 +52,7 @@ impl State {
             table.task() == Some(&Task::Revert) || table.revert_order().is_some() && table.handover().is_none()
         };
         let left = self.left_by_revert(named);
-        let has_commits =
-            |table: &Migration| self.cutover_of(table).is_some_and(|cutover| !cutover.live_pulls().is_empty());
+        let has_commits = |table: &Migration| self.cutover_of(table).is_some_and(|cutover| !cutover.commits.is_empty());
         if let Some(table) = left.iter().find(|table| has_commits(table)) {
             let why = "the same pull requests move the jobs of all tables of its cut-over, so it cannot stay cut over";
             let next = "revert all of them, as with --policy. That is possible only until one is retired";
@@ -103,17 +102,31 @@ impl Cutover {
     #[must_use]
     pub fn after_revert(&self, state: &State) -> Option<CutoverStep> {
         let mut tables = self.reverted_tables(state);
+        let unchanged =
+            if self.began.contains_key(&CutoverStep::StopBack) { CutoverStep::SwitchBack } else { CutoverStep::Done };
         if tables.clone().all(|table| table.revert_order().is_none()) {
-            let has_writers = tables.any(|table| self.is_last_of(table) && table.is_back());
-            return Some(if !has_writers {
-                CutoverStep::Done
-            } else if self.live_pulls().is_empty() {
-                self.after_merges()
-            } else {
+            return Some(if !self.has_tables_back(state) {
+                unchanged
+            } else if self.has_code(state) {
                 CutoverStep::MergeBack
+            } else {
+                self.after_merges()
             });
         }
-        tables.all(|table| table.handover().is_some() && table.task().is_none()).then_some(CutoverStep::Done)
+        tables.all(|table| table.handover().is_some() && table.task().is_none()).then_some(unchanged)
+    }
+
+    /// Whether its present revert has brought back one of its own tables.
+    #[must_use]
+    pub fn has_tables_back(&self, state: &State) -> bool {
+        self.reverted_tables(state).any(|table| self.is_last_of(table) && table.is_back())
+    }
+
+    /// Whether a revert that is requested now begins with the command's `stop`. Without repositories it never does, because a program
+    /// that was written for 0.6 need not start the writers in its action `revert`.
+    #[must_use]
+    pub fn stops_for_revert(&self, state: &State) -> bool {
+        self.step == CutoverStep::Done && self.settings.has_command && state.follows_repositories(&self.policy)
     }
 
     /// The warning of an unfinished revert, with the tables that are not back.
@@ -149,9 +162,9 @@ pub(in crate::apply) fn requested(
             cutover.problem = None;
         }
         if !cutover.step.is_reverting() {
-            cutover.step = CutoverStep::Revert;
+            cutover.step = if cutover.stops_for_revert(state) { CutoverStep::StopBack } else { CutoverStep::Revert };
             cutover.turn += 1;
-            cutover.began.insert(CutoverStep::Revert, stamp.at_millis);
+            cutover.began.insert(cutover.step, stamp.at_millis);
         }
         cutover.reverting.extend(&named);
         state.cutovers.insert(cutover.number, cutover);

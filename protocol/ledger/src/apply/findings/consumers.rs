@@ -12,7 +12,7 @@ use crate::consumers::{
 use crate::{Answer, State};
 
 /// Most consumers of one repository, and of all repositories together. They are part of the ledger's state.
-const MAX_OF_REPOSITORY: usize = 5_000;
+pub(super) const MAX_OF_REPOSITORY: usize = 5_000;
 
 const MAX_IN_ALL: usize = 100_000;
 const MAX_OF_COMMIT: usize = 100;

@@ -6,7 +6,7 @@ use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
 
 use super::consumers;
-use crate::consumers::{ConsumersReport, MAX_TEXT_CHARS, PullState, RepositoryScan};
+use crate::consumers::{ConsumersReport, MAX_TEXT_CHARS, RepositoryScan};
 use crate::policies::PolicyRecord;
 use crate::repositories::{
     CodeAnswer, CodeQuestion, MAX_CHOICES, MAX_QUESTION_CHARS, MAX_QUESTIONS, RepositoryOutcome, RepositoryReading,
@@ -28,7 +28,10 @@ impl CodeQuestion {
 impl RepositoryReading {
     fn fits(&self) -> bool {
         let mut names = [&self.branch, &self.heads.base_branch, &self.heads.base].into_iter().chain(&self.heads.branch);
+        let mut of_uses = self.deployed.iter().flat_map(|one| [&one.file, &one.table.database, &one.table.table]);
         names.all(|name| name.chars().count() <= MAX_TEXT_CHARS)
+            && self.deployed.len() <= consumers::MAX_OF_REPOSITORY
+            && of_uses.all(|text| text.chars().count() <= MAX_QUESTION_CHARS)
             && self.questions.len() <= MAX_QUESTIONS
             && self.questions.iter().all(CodeQuestion::fits)
     }
@@ -63,10 +66,6 @@ pub(in crate::apply) fn followed(
         record_scan(state, at_millis, policy, repository, reading, report)?;
         record.answers.retain(|_, answer| !reading.lapsed_answers.contains(&answer.line));
         record.reading = Some(RepositoryReading { lapsed_answers: Vec::new(), ..reading.clone() });
-        let open = state.cutovers.values_mut().find(|cutover| cutover.policy == *policy && !cutover.step.is_end());
-        if let Some((cutover, merged)) = open.zip(record.pull_in(PullState::Merged)) {
-            cutover.early_merges.entry(repository.to_owned()).or_insert(merged);
-        }
     }
     if let RepositoryOutcome::Failed { problem, is_outage } = outcome {
         record.problem = Some(problem.clone());

@@ -49,7 +49,7 @@ pub(super) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     }
     output::tell(&skipped_text(&skipped));
     if !arguments.yes {
-        output::tell(&details(&preview));
+        output::tell(&(details(&preview) + &notes(&preview)));
     }
     let loss = preview.total_loss().map(|loss| format!(", and give up {loss}? The old tables never get them."));
     let question = format!("revert the cut-over of {}{}", subject(&tables), loss.as_deref().unwrap_or("?"));
@@ -98,11 +98,15 @@ fn print_preview(preview: &RevertView, refusal: Option<Problem>) -> Result<()> {
         Some(problem) if preview.answer.refused.is_empty() => output::explained(&problem, false),
         _ => refusals(&preview.answer.refused),
     };
-    output::print(&(output::section(&problems) + &details(preview)))?;
+    output::print(&(output::section(&problems) + &details(preview) + &notes(preview)))?;
     if let Some(code) = preview.give_up.as_ref().filter(|_| preview.problem.is_none()) {
         output::print(&format!("\nTo give these writes up, revert with --give-up {code}\n"))?;
     }
     Ok(())
+}
+
+fn notes(revert: &RevertView) -> String {
+    output::section(&revert.notes.iter().map(|note| output::hanging("", note)).collect::<String>())
 }
 
 /// The writes that the old tables lack, the largest first, and the tables that stay cut over.

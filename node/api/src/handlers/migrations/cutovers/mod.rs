@@ -10,6 +10,7 @@ use axum::extract::Path;
 use futures::stream::{self, StreamExt};
 use skein_decisions::cutover::blocker::{Blocker, BlockerKind, difference_of};
 use skein_decisions::cutover::groups::split_group;
+use skein_decisions::repositories::unread_repository;
 use skein_ledger::access::Permission;
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_ledger::{Entry, Migration, State as LedgerState};
@@ -354,6 +355,8 @@ pub async fn decide(
     }
     let mut commits = BTreeMap::new();
     if asked.decision == CutoverDecision::Approve {
+        // The scan may push other commits, which would end the approval at once.
+        api.core.ledger.read(|state| unread_repository(state, &cutover.policy)).map_or(Ok(()), Err)?;
         let open = api.core.ledger.read(|state| state.reviewed_commits(&cutover.policy));
         commits.extend(open.into_iter().map(|(repository, pull)| (repository, pull.commit)));
         commits.retain(|_, commit| asked.commits.confirmed.contains(commit));
