@@ -6,6 +6,7 @@ use super::*;
 
 const OPEN: &str = "echo '*: spark' >.skein-engines; echo 'SELECT 1' >other.sql
     echo 'SELECT id FROM music.people WHERE ssn IS NOT NULL' >a.sql; chmod +x a.sql";
+const WRITER: &str = "echo '*: spark' >.skein-engines; echo 'INSERT INTO music.towns SELECT id, dt FROM other.towns' >w.sql";
 const EDITED: &str = "SELECT id FROM lake.music_v2.people";
 
 impl Remote {
@@ -74,16 +75,16 @@ fn a_fast_forward_is_rolled_back_to_the_forges_record_and_never_to_an_earlier_cu
 }
 
 #[test]
-fn a_branch_that_was_merged_twice_is_not_rolled_back_by_half() {
-    let remote = Remote::with(READER);
+fn of_a_branch_that_was_merged_twice_the_scan_finds_what_the_opposite_leaves() {
+    let remote = Remote::with(WRITER);
     remote.opened(remote.prepare(&request()));
     remote.merge("--squash");
-    remote.commit("main", "echo 'SELECT id FROM music.towns' >b.sql");
+    remote.commit("main", "echo 'INSERT INTO music.towns SELECT id, dt FROM other.cities' >b.sql");
     remote.opened(remote.prepare(&request()));
     remote.merge("--squash");
-    let refusal = remote.revert().unwrap_err().to_string();
-    assert!(refusal.contains("before that in https://git.example/pull/1"), "{refusal}");
-    assert_eq!(remote.run("git ls-remote origin back"), "");
+    assert_eq!(remote.revert().unwrap(), "b.sql");
+    remote.run("git push -q origin origin/back:main");
+    assert_eq!(deployed(&remote, &DeliveryRequest { moving: [].into(), ..request() }), ["w.sql:1 music.towns"]);
 }
 
 #[test]
@@ -147,13 +148,13 @@ fn deployed(remote: &Remote, request: &DeliveryRequest) -> Vec<String> {
 
 #[test]
 fn only_writers_of_new_tables_on_the_base_branch_count_as_deployed() {
-    let remote = Remote::with(&format!("{READER}; echo 'INSERT INTO music.towns SELECT * FROM other.towns' >w.sql"));
+    let remote = Remote::with(&format!("{READER}; {WRITER}"));
     let first = remote.opened(remote.prepare(&request()));
-    assert!(remote.run("git show origin/skein/p:w.sql").contains("lake.music_v2.towns"));
+    assert!(remote.run("git show origin/skein/p:w.sql").contains("lake.music_v2.cities"));
     assert_eq!(first.deployed, []);
     assert_eq!(deployed(&remote, &request()), [""; 0]);
 
-    remote.commit("main", "printf 'SELECT 1;\\nINSERT INTO lake.music_v2.towns SELECT * FROM other.towns' >new.sql");
+    remote.commit("main", "printf 'SELECT 1;\\nINSERT INTO lake.music_v2.cities SELECT id, dt FROM other.towns' >new.sql");
     let only_scan = DeliveryRequest { moving: [].into(), ..request() };
     for request in [&request(), &only_scan] {
         assert_eq!(deployed(&remote, request), ["new.sql:2 music.towns"]);
@@ -165,7 +166,7 @@ fn only_writers_of_new_tables_on_the_base_branch_count_as_deployed() {
 #[test]
 fn where_names_are_kept_only_edited_uses_count_as_deployed() {
     let remote = Remote::with(
-        "echo '*: spark' >.skein-engines; echo 'INSERT INTO music.towns SELECT * FROM other.towns' >plain.sql
+        "echo '*: spark' >.skein-engines; echo 'INSERT INTO music.towns SELECT id, dt FROM other.towns' >plain.sql
          echo 'SELECT id FROM music.towns /* iceberg */' >edited.sql",
     );
     let mut request = DeliveryRequest { moving: [].into(), ..request() };
