@@ -14,6 +14,7 @@ use crate::entry::{Answer, Fence, PlanSummary, RulesApproval, Work};
 use crate::migration::history::{ApprovalNeed, HistoryEvent};
 use crate::migration::{BatchCounts, BatchState, Batches, Migration, Phase};
 use crate::state::State;
+use crate::tasks::Task;
 
 pub(super) fn preparation_started(state: &mut State, stamp: Stamp<'_>, fences: &[Fence]) -> Answer {
     let mut refused = Vec::new();
@@ -338,7 +339,16 @@ pub(super) fn work_failed(
         }
         let (failures, attempts) = (migration.work.failures, migration.attempts);
         if class == Class::Transient && failures < attempts {
-            return Some(HistoryEvent::WorkRetried { phase: migration.phase, code: problem.code, failures, attempts });
+            let says_why =
+                stamp.format >= skein_wire::Format::COMPLETE_RECORD && migration.task() == Some(&Task::HandOver);
+            let why = says_why.then(|| problem.why.clone());
+            return Some(HistoryEvent::WorkRetried {
+                phase: migration.phase,
+                code: problem.code,
+                failures,
+                attempts,
+                why,
+            });
         }
         let phase = migration.step();
         let problem = match class {

@@ -6,7 +6,8 @@ use super::*;
 
 const OPEN: &str = "echo '*: spark' >.skein-engines; echo 'SELECT 1' >other.sql
     echo 'SELECT id FROM music.people WHERE ssn IS NOT NULL' >a.sql; chmod +x a.sql";
-const WRITER: &str = "echo '*: spark' >.skein-engines; echo 'INSERT INTO music.towns SELECT id, dt FROM other.towns' >w.sql";
+const WRITER: &str =
+    "echo '*: spark' >.skein-engines; echo 'INSERT INTO music.towns SELECT id, dt FROM other.towns' >w.sql";
 const EDITED: &str = "SELECT id FROM lake.music_v2.people";
 
 impl Remote {
@@ -154,7 +155,10 @@ fn only_writers_of_new_tables_on_the_base_branch_count_as_deployed() {
     assert_eq!(first.deployed, []);
     assert_eq!(deployed(&remote, &request()), [""; 0]);
 
-    remote.commit("main", "printf 'SELECT 1;\\nINSERT INTO lake.music_v2.cities SELECT id, dt FROM other.towns' >new.sql");
+    remote.commit(
+        "main",
+        "printf 'SELECT 1;\\nINSERT INTO lake.music_v2.cities SELECT id, dt FROM other.towns' >new.sql",
+    );
     let only_scan = DeliveryRequest { moving: [].into(), ..request() };
     for request in [&request(), &only_scan] {
         assert_eq!(deployed(&remote, request), ["new.sql:2 music.towns"]);

@@ -59,8 +59,8 @@ pub enum HistoryEvent {
     Poisoned,
     /// So many open `batches` ended with their node.
     BatchesLost { batches: u32 },
-    /// The work of a `phase` failed, and has attempts left.
-    WorkRetried { phase: Phase, code: Code, failures: u32, attempts: u32 },
+    /// The work of a `phase` failed, and has attempts left. Only a hand-over has a `why`, because writers wait for it.
+    WorkRetried { phase: Phase, code: Code, failures: u32, attempts: u32, why: Option<String> },
     /// The work of a `phase` failed. An open intent keeps the run from ending, so it is paused.
     WorkPaused { phase: Phase },
     /// The work of a `phase` failed, and it is quarantined.

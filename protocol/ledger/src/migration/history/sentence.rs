@@ -52,8 +52,9 @@ impl HistoryEvent {
             }
             Self::Poisoned => "quarantined: a batch took its nodes down again and again".to_owned(),
             Self::BatchesLost { batches } => format!("{batches} open batches are over: the node that ran them is gone"),
-            Self::WorkRetried { phase, code, failures, attempts } => {
-                format!("{phase} failed with {code} ({failures} of {attempts}); it will be tried again")
+            Self::WorkRetried { phase, code, failures, attempts, why } => {
+                let why = why.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
+                format!("{phase} failed with {code} ({failures} of {attempts}){why}; it will be tried again")
             }
             Self::WorkPaused { phase } => format!("paused: {phase} failed"),
             Self::WorkQuarantined { phase } => format!("quarantined: {phase} failed"),
