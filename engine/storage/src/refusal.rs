@@ -72,12 +72,6 @@ impl StoreRefusal {
         cause_in(error)
     }
 
-    /// Whether the store knows the caller, and denies it a right.
-    #[must_use]
-    pub fn is_denial(&self) -> bool {
-        matches!(self.reason, RefusalReason::Denied { .. })
-    }
-
     /// The next step of a problem with this error: that of its refusal, or else the `usual` one.
     #[must_use]
     pub fn advice_or(error: &io::Error, usual: &str) -> String {

@@ -120,6 +120,7 @@ def rights(programs: Path, folder: Path) -> None:
             "new GET": "s3:GetObject",
             "new PUT": "s3:PutObject",
             "new DELETE": "s3:DeleteObject",
+            "new LIST": "s3:ListBucket",
         }.items():
             store.denied = denied
             scene.require_failed_check("legacy", f"needs {right}")
@@ -128,21 +129,30 @@ def rights(programs: Path, folder: Path) -> None:
         store.denied = "new PUT"
         scene.require_refusal("unwritten", "s3:PutObject", "Grant")
 
-        store.denied = "new LIST"
-        checked = scene.run("connections", "check", "lake").expect(0)
-        require("s3:ListBucket" in checked.stdout + checked.stderr, f"there is no warning: {checked}")
+        store.denied = ""
         scene.run("retry", "db.unwritten", "--yes").expect(0)
         scene.await_phase("unwritten", "committed")
         scene.judge("unwritten")
-        plan = scene.run("show", "db.unwritten", "--plan").expect(0)
-        require("Skein may not list" in " ".join(plan.stdout.split()), f"the plan has no warning: {plan}")
-        require(any(key.endswith("/unwritten/metadata/skein-folder-taken.txt") for key in store.keys("new/")), "the folder is not marked")
+
+        # The folder of db.unlisted has a table that was renamed.
+        [metadata] = [key for key in store.keys("new/w/db/unwritten/") if key.endswith(".metadata.json")]
+        renamed = metadata.replace("/unwritten/", "/unlisted/")
+        store.put(renamed, store.objects[metadata].content)
+        scene.add_days("unlisted", range(1))
+        store.denied = "new LIST"
+        scene.require_refusal("unlisted", "s3:ListBucket", "Grant")
+        require(store.keys("new/w/db/unlisted") == [renamed], "Skein has written to a folder that it may not list")
 
         scene.run("rollback", "db.unwritten", "--yes").expect(0)
         require(any("/unwritten/metadata/999999999-" in key for key in store.keys("new/")), "the folder is not covered")
-        scene.run("retry", "db.unwritten", "--yes").expect(0)
-        scene.await_phase("unwritten", "committed")
-        require(any("/unwritten_skein_1/" in key and "/data/" in key for key in store.keys("new/")), "the cover hides the new table")
+
+        store.denied = ""
+        for table in ("unlisted", "unwritten"):
+            scene.run("retry", f"db.{table}", "--yes").expect(0)
+            scene.await_phase(table, "committed")
+            scene.judge(table)
+        require(all("/unlisted_skein_1/" in key for key in scene.published_files("unlisted")), "two tables share a folder")
+        require(any("/unwritten/metadata/1000000000-" in key for key in store.keys("new/")), "the cover hides the new table")
 
 
 def settings(programs: Path, folder: Path) -> None:

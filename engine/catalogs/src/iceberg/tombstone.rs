@@ -15,7 +15,7 @@ use super::names::{MetadataNames, TOMBSTONE};
 use super::schema::TableShape;
 
 /// The version of a cover in a folder that cannot be listed. Any writer may have committed to the table, so it is higher than any
-/// version that a table reaches. The next table of that name gets another folder.
+/// version that a table reaches.
 const ABOVE_ALL_VERSIONS: u64 = 999_999_999;
 
 /// In a cover, the uuid of the table that its rollback has dropped.

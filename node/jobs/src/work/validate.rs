@@ -34,7 +34,7 @@ use super::{Halt, WorkError, Worker, defect};
 use crate::job::{End, JobError};
 
 use skein_node_runtime::core::{DocumentError, Workload};
-use skein_node_runtime::planning::inputs::{FolderCheck, check_folders};
+use skein_node_runtime::planning::inputs::occupied_folder;
 use skein_node_runtime::published::losses::answers;
 use skein_node_runtime::published::pages::with_sections;
 
@@ -130,9 +130,9 @@ impl Worker {
         if let Some(problem) = plan.outdated() {
             return Err(WorkError::Outdated(problem));
         }
-        match Box::pin(check_folders(&self.core, plan)).await? {
-            FolderCheck::Free(_) => Ok(()),
-            FolderCheck::Occupied(problem) => Err(Halt::Paused(problem).into()),
+        match Box::pin(occupied_folder(&self.core, plan)).await? {
+            None => Ok(()),
+            Some(problem) => Err(Halt::Paused(problem).into()),
         }
     }
 

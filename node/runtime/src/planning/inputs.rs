@@ -13,7 +13,7 @@ use skein_model::data_plane::{BESIDE, BatchResult, Class, Failure, FolderContent
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, Generation, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::note::{Warning, WorkNote};
+use skein_model::note::WorkNote;
 use skein_model::plan::change::{ChangeMode, ExistingRequest, ExistingTable, is_placed};
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::trial::Trial;
@@ -479,31 +479,19 @@ async fn take_free_folder(core: &Core, state: &mut TargetState) -> Result<(), Fa
     Ok(())
 }
 
-/// Whether the folders of a plan's new tables may be written.
-pub enum FolderCheck {
-    /// There is a warning for each folder that cannot be checked.
-    Free(Vec<Warning>),
-    /// A folder has the files of another table.
-    Occupied(Problem),
-}
-
-/// Refuses a new table whose folder has the files of another table. That table's readers would meet Iceberg's files, and the
+/// The refusal of a new table whose folder has the files of another table. That table's readers would meet Iceberg's files, and the
 /// removal of the new table's orphan files would delete its rows.
-pub async fn check_folders(core: &Core, plan: &Plan) -> Result<FolderCheck, Failure> {
-    let mut warnings = Vec::new();
+pub async fn occupied_folder(core: &Core, plan: &Plan) -> Result<Option<Problem>, Failure> {
     for table in plan.own_tables().filter(|table| !is_placed(&table.location)) {
-        match core.act(|plane| plane.folder_contents(table.location.clone())).await? {
-            FolderContents::Free | FolderContents::Table => {}
-            FolderContents::Unknown => warnings.push(Warning::FolderNotListed { folder: table.location.clone() }),
-            FolderContents::Foreign(example) => {
-                let why = format!("its folder {} has other data, such as {example}", table.location);
-                let next = "give the table another name, choose another warehouse, or move that data away";
-                let problem = Problem::new(Code::LocationForbidden, format!("target {}", table.name), why, next);
-                return Ok(FolderCheck::Occupied(problem.of(&plan.source.dataset)));
-            }
+        let contents = core.act(|plane| plane.folder_contents(table.location.clone())).await?;
+        if let FolderContents::Foreign(example) = contents {
+            let why = format!("its folder {} has other data, such as {example}", table.location);
+            let next = "give the table another name, choose another warehouse, or move that data away";
+            let problem = Problem::new(Code::LocationForbidden, format!("target {}", table.name), why, next);
+            return Ok(Some(problem.of(&plan.source.dataset)));
         }
     }
-    Ok(FolderCheck::Free(warnings))
+    Ok(None)
 }
 
 /// Runs the trials of a plan, asks its catalog what it can do, and DataHub about its columns.
@@ -519,12 +507,8 @@ pub(crate) async fn tried(
     if problem.is_none() {
         problem = Box::pin(super::masks::missing_in_load(core, &policy, &plan)).await?;
     }
-    let mut warnings = Vec::new();
     if problem.is_none() {
-        match check_folders(core, &plan).await? {
-            FolderCheck::Free(found) => warnings = found,
-            FolderCheck::Occupied(occupied) => problem = Some(occupied),
-        }
+        problem = occupied_folder(core, &plan).await?;
     }
     if let Some(problem) = problem {
         return Ok(Planned::Refused(super::masks::refusal_of(&plan, problem)));
@@ -535,9 +519,6 @@ pub(crate) async fn tried(
     if let Some(hub) = crate::data_catalogs::datahub::Hub::of(core) {
         let notes = hub.notes(&plan).await;
         plan.notes.extend(notes);
-    }
-    for warning in warnings {
-        plan.notes.push_front(warning);
     }
     let restricted = core.restricted(&policy, &plan).await?;
     let may_count = restricted.refusal.is_none();

@@ -125,8 +125,6 @@ pub enum FolderContents {
     Table,
     /// This file or folder in it has the data of another kind of table.
     Foreign(String),
-    /// The store does not allow listing it.
-    Unknown,
 }
 
 /// Asks what a catalog can do with one table, and changes nothing.

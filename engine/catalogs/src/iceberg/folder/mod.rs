@@ -20,8 +20,6 @@ use super::head;
 use super::names::{METADATA_FOLDER, MetadataNames};
 
 const PUBLISHED: &str = ".metadata.json";
-/// The file by which a later table learns, without a listing, that the folder is in use.
-const TAKEN: &str = "skein-folder-taken.txt";
 /// A folder in a store that begins with this many empty objects is taken to have data.
 const MOST_EMPTY_OBJECTS: usize = 1_000;
 
@@ -118,8 +116,8 @@ pub(super) enum Version {
     Own(u64),
 }
 
-/// The version for the metadata file of `names`. If the store does not allow listing the folder, this marks the folder as
-/// [taken](TAKEN) and returns `None`.
+/// The version for the metadata file of `names`. `None` if the store does not allow listing the folder, which must not prevent
+/// the rollback of a published table.
 pub(super) fn next_version(files: &Files, names: &MetadataNames) -> Result<Option<Version>, Failure> {
     // A draft is revealed only after its intent is recorded, so every one that must be outnumbered is older than this job.
     if was_folder_unused(names.place()) {
@@ -129,13 +127,7 @@ pub(super) fn next_version(files: &Files, names: &MetadataNames) -> Result<Optio
     let listed = match names_in(files, &folder) {
         Ok(listed) => listed,
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-        Err(error) if is_listing_denied(files, &error, &names.metadata()) => {
-            let mark = format!("{folder}/{TAKEN}");
-            if !is_revealed(files, &mark)? {
-                write_metadata_files(files, &[(mark, b"Skein puts no further table into this folder.\n".to_vec())])?;
-            }
-            return Ok(None);
-        }
+        Err(error) if is_listing_denied(files, &error, &names.metadata()) => return Ok(None),
         Err(error) => return Err(of_io("listing a table's metadata files", &folder, &error)),
     };
     let mut next = 0;
@@ -160,7 +152,7 @@ pub(super) fn names_in(files: &Files, folder: &str) -> io::Result<Vec<String>> {
 /// Searches `location` for the data of another table, of Iceberg or of another kind. A job lists an unused folder only once.
 ///
 /// # Errors
-/// When the store fails. Skein needs no right to list a target, so a denied listing is no error.
+/// When the store fails or denies the listing. A folder that cannot be listed may have another table.
 pub fn folder_contents(files: &Files, location: &str) -> Result<FolderContents, Failure> {
     if was_folder_unused(location) {
         return Ok(FolderContents::Free);
@@ -171,10 +163,6 @@ pub fn folder_contents(files: &Files, location: &str) -> Result<FolderContents, 
         // The first write says what is wrong with a path that cannot be a folder.
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(FolderContents::Free)
-        }
-        Err(error) if is_listing_denied(files, &error, &format!("{location}/{METADATA_FOLDER}/none")) => {
-            let is_taken = is_revealed(files, &format!("{location}/{METADATA_FOLDER}/{TAKEN}"))?;
-            Ok(if is_taken { FolderContents::Table } else { FolderContents::Unknown })
         }
         Err(error) => Err(of_io("listing a new table's folder", location, &error)),
     }

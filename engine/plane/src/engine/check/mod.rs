@@ -14,7 +14,6 @@ use skein_engine_sources::{HiveSource, Source, is_vacant_root};
 use skein_engine_storage::blocking::blocking;
 use skein_engine_storage::failure::of_io;
 use skein_engine_storage::files::{Files, Unpublished, glue_identity, identity};
-use skein_engine_storage::refusal::StoreRefusal;
 use skein_model::connection::{
     CheckOptions, CheckStep, Connection, HdfsPlace, HiveServer2, IcebergTarget, KerberosService, MetastoreService, Qop,
     is_hdfs, is_object,
@@ -273,21 +272,12 @@ impl Check {
         }
         let written = written.map_err(|error| of_io("Writing to the lake", warehouse, &error).problem);
         self.steps.record(("write", warehouse), written, |()| "wrote, read and removed a file".to_owned())?;
-        if is_object(warehouse) && !is_hdfs(warehouse) { self.list(warehouse) } else { Ok(()) }
-    }
-
-    fn list(&mut self, warehouse: &str) -> Result<(), Stopped> {
-        let problem = |error: io::Error| of_io("Listing the lake", warehouse, &error).problem;
-        match self.files.has_folder(warehouse) {
-            // Tables can be published without this right, but leftover files cannot be found.
-            Err(error) if StoreRefusal::inside(&error).is_some_and(StoreRefusal::is_denial) => {
-                self.steps.warn(("list", warehouse), problem(error));
-                Ok(())
-            }
-            listed => {
-                self.steps.record(("list", warehouse), listed.map_err(problem), |_| "allowed".to_owned()).map(drop)
-            }
+        if !is_object(warehouse) || is_hdfs(warehouse) {
+            return Ok(());
         }
+        let listed = self.files.has_folder(warehouse);
+        let listed = listed.map_err(|error| of_io("Listing the lake", warehouse, &error).problem);
+        self.steps.record(("list", warehouse), listed, |_| "allowed".to_owned()).map(drop)
     }
 }
 

@@ -132,7 +132,7 @@ fn refusals_keep_their_types_and_a_refused_listing_says_nothing_of_its_folder() 
     assert_eq!(StoreRefusal::inside(&listed).unwrap().reason, RefusalReason::NoBucket("s3://lake".into()));
     let denied = stores.head(&table).unwrap_err();
     assert_eq!(denied.kind(), io::ErrorKind::PermissionDenied);
-    assert!(StoreRefusal::inside(&denied).unwrap().is_denial());
+    assert!(matches!(StoreRefusal::inside(&denied).unwrap().reason, RefusalReason::Denied { .. }));
     assert!(Archived::caused(&stores.read(&table).unwrap_err()));
 }
 

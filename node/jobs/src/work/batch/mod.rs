@@ -17,7 +17,7 @@ use skein_model::plan::{BatchKind, Plan};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::protection::values::{ValuesOf, WitnessBounds};
 use skein_node_runtime::core::{DocumentError, Workload};
-use skein_node_runtime::planning::inputs::{FolderCheck, check_folders};
+use skein_node_runtime::planning::inputs::occupied_folder;
 
 use super::super::job::{End, JobError, sort};
 use super::{WorkError, Worker};
@@ -124,9 +124,9 @@ impl Worker {
             return Ok(());
         }
         let check = || async {
-            match check_folders(&self.core, plan).await? {
-                FolderCheck::Free(_) => Ok(()),
-                FolderCheck::Occupied(problem) => Err(Failure::permanent(problem)),
+            match occupied_folder(&self.core, plan).await? {
+                None => Ok(()),
+                Some(problem) => Err(Failure::permanent(problem)),
             }
         };
         Box::pin(self.run_cells.folders_checked.get_or_try_init(check)).await?;
