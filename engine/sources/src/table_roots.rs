@@ -1,8 +1,10 @@
 //! Finds the roots of a connection that a table has files in. The state of any other root says nothing about that table.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use skein_engine_storage::files::Files;
+use skein_engine_storage::places;
 use skein_model::connection::is_object;
 use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::TableName;
@@ -50,7 +52,8 @@ impl Source {
 }
 
 impl HiveSource {
-    /// Fails if a local root of the table is missing or empty. Its partitions there would be taken for empty or dropped.
+    /// Fails if a local root of the table, or a [mount point](empty_mount_point) below one, is missing or empty. Its partitions there
+    /// would be taken for empty or dropped.
     pub(super) fn require_roots(
         &self,
         table: &TableName,
@@ -65,10 +68,18 @@ impl HiveSource {
             Origin::Metastore(metastore) => metastore.config.allowed_roots.iter().collect(),
         };
         let mut vacant = configured.into_iter().filter(|root| is_vacant_root(root));
-        match vacant.find(|root| RootSpellings::of(root).holds_any(&self.locations(table, described, roots))) {
-            Some(root) => Err(vacant_root(Code::SourceUnreadable, root)),
-            None => Ok(()),
+        if let Some(root) =
+            vacant.find(|root| RootSpellings::of(root).holds_any(&self.locations(table, described, roots)))
+        {
+            return Err(vacant_root(Code::SourceUnreadable, root));
         }
+        if described.is_some_and(|table| table.placed.is_some())
+            && let [own, partitions @ ..] = self.locations(table, described, roots).as_slice()
+            && let Some(folder) = empty_mount_point(own, partitions)
+        {
+            return Err(vacant_root(Code::SourceUnreadable, &folder.to_string_lossy()));
+        }
+        Ok(())
     }
 
     /// The locations of a table and its partitions. A table without one is found in the warehouse.
@@ -85,6 +96,17 @@ impl HiveSource {
         }
         locations
     }
+}
+
+/// An empty local folder, or a broken link, that should lead to one of a metastore's `partitions`. Folders within the table's `own`
+/// do not count, because overwrites and retention jobs empty those.
+fn empty_mount_point<'a>(own: &'a Path, partitions: &'a [PathBuf]) -> Option<&'a Path> {
+    let mut parents = BTreeSet::new();
+    for partition in partitions.iter().filter(|partition| places::object(partition).is_none()) {
+        parents.extend(if partition.starts_with(own) { own.parent() } else { partition.parent() });
+    }
+    let nearest_existing = |parent: &'a Path| parent.ancestors().find(|folder| folder.symlink_metadata().is_ok());
+    parents.into_iter().filter_map(nearest_existing).find(|folder| Files::is_vacant(folder))
 }
 
 /// Whether a root is a local folder that is missing or empty.
@@ -160,5 +182,30 @@ mod tests {
 
         fs::write(table.join("_KEEP"), "").unwrap();
         assert_eq!(source.list_partitions(&request).unwrap().files.len(), 0);
+    }
+
+    #[test]
+    fn a_missing_partition_is_on_an_unmounted_disk_only_below_an_empty_folder_outside_of_its_table() {
+        let folder = tempfile::tempdir().unwrap();
+        let at = |path: &str| folder.path().join(path);
+        for existing in ["warehouse/t/year=1", "mounted/t/day=1", "unmounted"] {
+            fs::create_dir_all(at(existing)).unwrap();
+        }
+        std::os::unix::fs::symlink(at("unmounted/t"), at("link")).unwrap();
+        for (own, partition, expected) in [
+            ("warehouse/t", "warehouse/t/year=1/month=1", None),
+            ("warehouse/t", "mounted/t/day=1", None),
+            ("warehouse/t", "mounted/t/day=2", None),
+            ("warehouse/t", "unmounted/t/day=1", Some("unmounted")),
+            ("warehouse/t", "link/day=1", Some("link")),
+            ("unmounted/t", "unmounted/t/day=1", Some("unmounted")),
+            ("unmounted/t", "mounted/t/day=1", None),
+        ] {
+            assert_eq!(
+                empty_mount_point(&at(own), &[at(partition)]),
+                expected.map(at).as_deref(),
+                "{partition} of {own}"
+            );
+        }
     }
 }
