@@ -110,6 +110,7 @@ impl Disclosure {
     ) -> Result<(), DocumentError> {
         let mut plans: Vec<_> =
             migration.first_plan().into_iter().chain(migration.table_plan()).map(|plan| plan.hash).collect();
+        plans.extend(migration.abandoned.map(|runs| runs.plan));
         plans.extend(migration.earlier.iter().map(|earlier| earlier.plan));
         plans.dedup();
         for hash in plans {

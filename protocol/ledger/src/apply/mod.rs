@@ -38,7 +38,7 @@ use super::exports::Milestone;
 use super::fold::{Fold, Proposal};
 use super::migration::history::HistoryEvent;
 use super::migration::{
-    BatchCounts, EarlierRun, HISTORY_LIMIT, HistoryItem, Migration, Phase, StageResults, WorkState,
+    AbandonedRuns, BatchCounts, EarlierRun, HISTORY_LIMIT, HistoryItem, Migration, Phase, StageResults, WorkState,
 };
 use super::migrations::SharedMigration;
 use super::state::{Claim, State};
@@ -384,9 +384,10 @@ fn next_run_afresh(migration: &mut Migration, format: Format) {
     let has_files = migration.uncollected || migration.batch_counts().0 > 0;
     let may_have_published = migration.intent.is_some() || migration.first_publication().is_some();
     let first_run = migration.first_run_to_collect();
-    migration.abandoned_since = None;
+    let plan = migration.last_plan();
+    migration.abandoned = None;
     if format >= Format::CONTINUED_RUNS && has_files && !may_have_published {
-        migration.abandoned_since = Some(first_run);
+        migration.abandoned = plan.map(|plan| AbandonedRuns { first_run, plan });
         migration.uncollected = true;
     }
     next_run(migration);

@@ -170,7 +170,7 @@ pub(super) fn collected(state: &mut State, stamp: Stamp<'_>, fence: Fence, files
     state.fenced(fence)?;
     state.change(fence.migration, stamp, |migration| {
         migration.uncollected = false;
-        migration.abandoned_since = None;
+        migration.abandoned = None;
         if migration.awaits_purge() {
             migration.mask_status = Some(MaskStatus::Begun);
         }

@@ -36,23 +36,37 @@ impl EarlierRun {
     }
 }
 
+/// The runs that were given up without an intent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AbandonedRuns {
+    /// The first of them.
+    pub first_run: Run,
+    /// Their last plan, which names the folders of their files even if no later run gets a plan.
+    pub plan: Hash256,
+}
+
 impl Migration {
+    /// The plan of its run, or else that of the last run that may have left files.
+    pub(crate) fn last_plan(&self) -> Option<Hash256> {
+        let earlier = self.earlier.as_ref().map(|earlier| earlier.plan);
+        self.table_plan().map(|plan| plan.hash).or(earlier).or(self.abandoned.map(|runs| runs.plan))
+    }
+
     /// The plan that names the tables and folders of its leftovers. A run that ends before it has a plan leaves those of the
     /// earlier one, unless a retry may still need them.
     #[must_use]
     pub fn plan_to_collect(&self) -> Option<Hash256> {
-        match (self.table_plan(), &self.earlier) {
-            (Some(plan), _) => Some(plan.hash),
-            (None, Some(earlier)) if !self.is_published() && !self.can_continue() => Some(earlier.plan),
-            (None, _) => None,
+        if self.table_plan().is_none() && (self.is_published() || self.can_continue()) {
+            return None;
         }
+        self.last_plan()
     }
 
     /// The first run whose folder may hold its leftovers.
     #[must_use]
     pub fn first_run_to_collect(&self) -> Run {
         let continued_since = self.earlier.as_ref().map_or(self.run, |earlier| earlier.first_run);
-        self.abandoned_since.unwrap_or(continued_since)
+        self.abandoned.map_or(continued_since, |runs| runs.first_run)
     }
 
     /// Whether its run has finished batches, and was stopped by trouble that says nothing about its data or its plan.
@@ -133,6 +147,21 @@ mod tests {
         scenario.request(id, Request::Cancel);
         assert!(scenario.migration(id).collects());
         assert_eq!(scenario.migration(id).plan_to_collect(), plan);
+    }
+
+    #[test]
+    fn fresh_starts_that_never_get_a_plan_collect_the_files_of_the_run_that_was_given_up() {
+        let (mut scenario, id) = begun(Format::NEWEST);
+        let plan = scenario.migration(id).plan_hash();
+        fail_and_retry(&mut scenario, id, Code::CastFailed, Class::Permanent);
+        scenario.request(id, Request::Cancel);
+        scenario.request(id, Request::Retry);
+        scenario.request(id, Request::Cancel);
+        let migration = scenario.migration(id);
+        assert!(migration.collects());
+        assert_eq!(migration.plan_to_collect(), plan);
+        assert_eq!(migration.first_run_to_collect(), Run(1));
+        assert!(migration.documents().any(|document| Some(document) == plan));
     }
 
     #[test]

@@ -280,6 +280,7 @@ impl Migration {
         done.chain(self.plan.as_ref().map(|plan| plan.hash))
             .chain(first.map(|first| first.plan.hash))
             .chain(intents.map(|intent| intent.evidence))
+            .chain(self.abandoned.map(|runs| runs.plan))
             .chain(self.refusal)
             .chain(self.checking.as_ref().map(|checking| checking.document))
             .chain(self.inferred.iter().copied())

@@ -28,7 +28,7 @@ use skein_wire::Format;
 use super::following::Following;
 use crate::parts::{Fence, PlanSummary, Work};
 pub use batches::{AllBatches, BatchCounts, Batches};
-pub use earlier::{EarlierRun, StageResults};
+pub use earlier::{AbandonedRuns, EarlierRun, StageResults};
 pub use kind::{RoundTrigger, RunKind};
 pub(crate) use target::settled_guests;
 pub use target::{
@@ -342,8 +342,8 @@ pub struct Migration {
     pub review: Option<Box<crate::protected::SourceReview>>,
     /// Present from a new mask until the table has it and its clear history is gone.
     pub mask_status: Option<tasks::MaskStatus>,
-    /// The first of the runs that were given up without an intent, until their files are collected.
-    pub abandoned_since: Option<Run>,
+    /// The runs that were given up without an intent, until their files are collected.
+    pub abandoned: Option<AbandonedRuns>,
 }
 
 impl Migration {
