@@ -189,6 +189,11 @@ impl State {
             let why = "a newer generation of its policy has its own migration of this dataset";
             return Err(Problem::new(Code::WrongPhase, "retry", why, "retry that one").of(&migration.dataset));
         }
+        if let Some(table) = self.unselected_in_merge(migration) {
+            let why = format!("the merge has {table}, which its policy no longer selects");
+            let next = "apply the policy again, then retry";
+            return Err(Problem::new(Code::WrongPhase, "retry", why, next).of(&migration.dataset));
+        }
         if migration.is_proposed
             && let Some(record) = record
         {

@@ -7,7 +7,7 @@ use skein_model::ids::{MigrationId, TableName};
 use skein_policy::Policy;
 use skein_wire::Format;
 
-use super::{Stamp, rounds};
+use super::{Stamp, kept, rounds};
 use crate::entry::AppliedPolicy;
 use crate::fold::Fold;
 use crate::migration::Migration;
@@ -81,6 +81,17 @@ impl State {
         } else {
             Joining::Later(merge.id)
         })
+    }
+
+    /// A table of an abandoned merge that its policy does not select. A published merge keeps such a table, but a new copy must not
+    /// have it, so the policy has to be applied again before a retry.
+    pub(crate) fn unselected_in_merge<'a>(&self, merge: &'a Migration) -> Option<&'a TableName> {
+        let is_abandoned = !merge.merged.is_empty() && merge.phase.is_abandoned() && !merge.is_proposed;
+        if !is_abandoned || self.format() < Format::LASTING_ROLLBACKS {
+            return None;
+        }
+        let policy = kept::read(&self.record_of(merge)?.policy)?;
+        merge.datasets().find(|table| !policy.spec.source.selects(table))
     }
 
     /// Whether a table that a search has found must wait for its merge. One that was cancelled or rolled back still has the other

@@ -201,6 +201,43 @@ mod tests {
     }
 
     #[test]
+    fn a_merge_that_is_copied_again_lacks_the_table_that_left_its_policy_while_it_was_published() {
+        let mut scenario = Scenario::default();
+        scenario.state.raised_to = Some(skein_wire::Format::NEWEST);
+        let version = |scenario: &mut Scenario, tables: &[&str]| {
+            scenario.policy("p", tables, |policy| {
+                let include: Vec<String> = tables.iter().map(|table| format!("d.{table}")).collect();
+                let spec = serde_json::json!({
+                    "source": {"connection": "legacy", "include": include},
+                    "target": {"connection": "lake", "name": "p.all"},
+                    "strategy": "merge",
+                });
+                let metadata = r#""metadata":{"name":"p","owner":"team"}"#;
+                policy.document =
+                    format!(r#"{{"apiVersion":"skein/v1","kind":"MigrationPolicy",{metadata},"spec":{spec}}}"#);
+                policy.hash = Hash256::of(policy.document.as_bytes());
+                policy.merges = true;
+                for (_, target) in &mut policy.datasets {
+                    *target = TableName::new("p", "all");
+                }
+            })
+        };
+        let first = version(&mut scenario, &["a", "b", "c"])[0];
+        scenario.commit(first);
+        version(&mut scenario, &["b", "c"]);
+        scenario.request(first, Request::Rollback);
+        scenario.fact(Entry::Withdrawn { fence: scenario.fence(first), tombstone: false, until: 0 });
+        let refusal = scenario.state.allows(scenario.migration(first), Request::Retry).unwrap_err();
+        assert_eq!(refusal.why, "the merge has d.a, which its policy no longer selects");
+
+        let second = version(&mut scenario, &["b", "c"])[0];
+        assert_eq!(scenario.migration(second).merged, [TableName::new("d", "b"), TableName::new("d", "c")]);
+        assert_eq!(version(&mut scenario, &["b", "c"])[0], second);
+        scenario.request(second, Request::Retry);
+        assert_eq!(scenario.migration(second).phase, Phase::Queued);
+    }
+
+    #[test]
     fn what_is_no_longer_selected_or_gets_another_name_is_not_kept() {
         let mut scenario = Scenario::default();
         let ids = applied(&mut scenario, "");

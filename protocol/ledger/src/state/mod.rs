@@ -399,9 +399,15 @@ impl State {
     /// The generation that `policy` has, or gets, when a document with this hash and these datasets is applied.
     #[must_use]
     pub fn generation_of(&self, policy: &PolicyName, hash: Hash256, datasets: &[(TableName, TableName)]) -> Generation {
+        let has_outdated_merge = |record: &PolicyRecord| {
+            record.policy.merges
+                && record.proposed.is_none()
+                && self.current_migrations(record).any(|merge| self.unselected_in_merge(merge).is_some())
+        };
         match self.policies.get(policy) {
             Some(record)
                 if record.rejection().is_none()
+                    && !has_outdated_merge(record)
                     && record.newest().hash == hash
                     && record.datasets == PolicyRecord::hash_of(datasets) =>
             {
