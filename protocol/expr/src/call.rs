@@ -9,7 +9,7 @@ use sqlparser::ast::{
 };
 use sqlparser::tokenizer::Location;
 
-use super::convert::{Converter, unstable};
+use super::convert::Converter;
 use super::functions::{
     Aggregate, Function, TIME_UNITS, aggregate_named, aggregate_names, function_named, function_names, is_unstable,
 };
@@ -86,7 +86,8 @@ impl Converter {
         let at = ident.span.start;
         let name = ident.value.to_lowercase();
         if is_unstable(&name) && !has_arguments(call) {
-            return self.refuse_at(at, unstable(&name), "write the value itself");
+            let message = format!("`{name}` has another value at each run, and a batch may run twice");
+            return self.refuse_at(at, message, "write the value itself");
         }
         let aggregate = aggregate_named(&name);
         let plain = call.filter.is_none()

@@ -171,9 +171,6 @@ impl Converter {
 
     fn column_ref(&mut self, ident: &Ident) -> Node {
         let at = ident.span.start;
-        if ident.quote_style.is_none() && super::functions::is_unstable(&ident.value.to_lowercase()) {
-            return self.refuse_at(at, unstable(&ident.value), "write the value itself");
-        }
         if self.kind == Kind::Aggregate && !self.within_aggregate {
             let message = format!("column `{}` stands outside of an aggregate", ident.value);
             self.refuse_at(at, message, "a check is about the whole table: count_if(...), min(...), max(...)");
@@ -344,11 +341,6 @@ impl Converter {
             }
         }
     }
-}
-
-/// What is said of functions whose value changes.
-pub(super) fn unstable(name: &str) -> String {
-    format!("`{}` has another value at each run, and a batch may run twice", name.to_lowercase())
 }
 
 /// Fields of structs are in lower case in Hive; quoted ones are taken as they are.

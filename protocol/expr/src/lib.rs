@@ -15,7 +15,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::text::sql::KEYED_HASH;
 use sqlparser::dialect::GenericDialect;
-use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
@@ -127,20 +126,7 @@ impl Expression {
         }
         let (mut tokens, doubts) = text::tokens(source)
             .map_err(|error| single(narrow(error.location.line), narrow(error.location.column), error.message, None))?;
-        scan::scan(&tokens, most_brackets)?;
-        // The parser would expect a subquery after `array(`, and try a type after `map(`.
-        for at in 0..tokens.len() {
-            let is_called = || {
-                let next = tokens[at + 1..].iter().find(|next| !matches!(next.token, Token::Whitespace(_)));
-                next.is_some_and(|next| next.token == Token::LParen)
-            };
-            if matches!(&tokens[at].token, Token::Word(word) if matches!(word.keyword, Keyword::ARRAY | Keyword::MAP))
-                && is_called()
-                && let Token::Word(word) = &mut tokens[at].token
-            {
-                word.keyword = Keyword::NoKeyword;
-            }
-        }
+        scan::scan(&mut tokens, most_brackets)?;
         let mut parser = Parser::new(&GenericDialect {}).with_tokens_with_locations(tokens);
         let parsed = parser.parse_expr().map_err(|error| syntax(source, &error))?;
         let next = parser.peek_token();

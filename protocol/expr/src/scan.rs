@@ -8,17 +8,17 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 use super::{ExpressionErrors, narrow, single};
 
-/// Refuses tokens that no expression of a policy has.
-pub(super) fn scan(tokens: &[TokenWithSpan], most_brackets: usize) -> Result<(), ExpressionErrors> {
+/// Refuses tokens that no expression of a policy has, and turns the keywords that are meant as names into plain words.
+pub(super) fn scan(tokens: &mut [TokenWithSpan], most_brackets: usize) -> Result<(), ExpressionErrors> {
     let mut depth = 0_usize;
-    let mut solid = tokens.iter().filter(|token| !matches!(token.token, Token::Whitespace(_))).peekable();
+    let mut solid = tokens.iter_mut().filter(|token| !matches!(token.token, Token::Whitespace(_))).peekable();
     while let Some(token) = solid.next() {
         let at = token.span.start;
         let refuse = |message: String, hint: &str| {
             let hint = (!hint.is_empty()).then(|| hint.to_owned());
             Err(single(narrow(at.line), narrow(at.column), message, hint))
         };
-        match &token.token {
+        match &mut token.token {
             Token::LParen | Token::LBracket => {
                 depth += 1;
                 if depth > most_brackets {
@@ -30,11 +30,14 @@ pub(super) fn scan(tokens: &[TokenWithSpan], most_brackets: usize) -> Result<(),
                 return refuse(format!("`{text}` is a placeholder; write the value itself"), "");
             }
             Token::SemiColon => return refuse("`;` ends a statement; one expression is expected".to_owned(), ""),
-            Token::LBrace | Token::RBrace => return refuse(format!("`{}` is not allowed", token.token), ""),
+            brace @ (Token::LBrace | Token::RBrace) => return refuse(format!("`{brace}` is not allowed"), ""),
             Token::Word(word) if word.quote_style.is_none() => {
                 let next = solid.peek().map(|token| &token.token);
                 if let Some((message, hint)) = refused_word(word.keyword, next) {
                     return refuse(message.to_owned(), hint);
+                }
+                if is_name(word.keyword, next) {
+                    word.keyword = Keyword::NoKeyword;
                 }
             }
             _ => {}
@@ -43,9 +46,20 @@ pub(super) fn scan(tokens: &[TokenWithSpan], most_brackets: usize) -> Result<(),
     Ok(())
 }
 
+/// Whether a keyword names a column or one of our functions, although the parser would begin a form of its own with it.
+fn is_name(word: Keyword, next: Option<&Token>) -> bool {
+    use Keyword::{ANY, ARRAY, CURRENT_CATALOG, EXISTS, INTERVAL, MAP, SOME, STRUCT, TRIM, USER, VALUES};
+    match word {
+        ANY | ARRAY | CURRENT_CATALOG | EXISTS | MAP | SOME | STRUCT | USER | VALUES => true,
+        TRIM => next != Some(&Token::LParen),
+        INTERVAL => !matches!(next, Some(Token::SingleQuotedString(_) | Token::Number(..))),
+        _ => false,
+    }
+}
+
 fn refused_word(word: Keyword, next: Option<&Token>) -> Option<(&'static str, &'static str)> {
     match (word, next) {
-        (Keyword::SELECT | Keyword::WITH | Keyword::VALUES, _) | (Keyword::EXISTS, Some(Token::LParen)) => {
+        (Keyword::SELECT | Keyword::WITH, _) | (Keyword::EXISTS | Keyword::VALUES, Some(Token::LParen)) => {
             Some(("subqueries and statements are not allowed", "name a column of that name in double quotes"))
         }
         (Keyword::POSITION, Some(Token::LParen)) => {
@@ -54,8 +68,7 @@ fn refused_word(word: Keyword, next: Option<&Token>) -> Option<(&'static str, &'
         (Keyword::OVERLAY | Keyword::CONVERT, Some(Token::LParen)) => {
             Some(("this function is not on the list of functions", "use substr and concat, or cast"))
         }
-        (Keyword::ARRAY | Keyword::STRUCT, Some(Token::LBracket | Token::Lt))
-        | (Keyword::STRUCT, Some(Token::LParen)) => {
+        (Keyword::ARRAY | Keyword::STRUCT, Some(Token::LBracket)) | (Keyword::STRUCT, Some(Token::LParen)) => {
             Some(("arrays and structs cannot be made in this way", "write array(1, 2) or named_struct('a', 1)"))
         }
         _ => None,

@@ -173,6 +173,34 @@ fn what_is_not_allowed_is_refused_at_its_place() {
 }
 
 #[test]
+fn every_keyword_that_our_grammar_does_not_need_can_name_a_column() {
+    let reserved = "all both case current_date current_time current_timestamp current_user distinct false leading localtime \
+                    localtimestamp not null select session_user trailing true when with";
+    let forms = [
+        "# < 1 and 1 = # and # - 1 > abs(#)",
+        "# is null or # in (1, #) or # in (#) or not # or # like 'a'",
+        "case when # then # else coalesce(#, #) end between # and #",
+        "#.#[0] = cast(# as int)",
+        "trim(#) = substr(#, 1)",
+    ];
+    let keywords = sqlparser::keywords::ALL_KEYWORDS.iter().map(|keyword| keyword.to_lowercase());
+    let mut misread = Vec::new();
+    for name in keywords.chain(["now", "rand", "random"].map(str::to_owned)) {
+        if name.contains('-') || reserved.split(' ').any(|word| word == name) {
+            continue;
+        }
+        for form in forms {
+            let bare = form.replace('#', &name);
+            let quoted = canonical(&form.replace('#', &format!("`{name}`")), Kind::Row);
+            if !Expression::parse(&bare, Kind::Row).is_ok_and(|parsed| parsed.to_string() == quoted) {
+                misread.push(bare);
+            }
+        }
+    }
+    assert_eq!(misread, Vec::<String>::new());
+}
+
+#[test]
 fn slips_in_function_names_get_a_suggestion() {
     let errors = Expression::parse("lowr(a) = 'x'", Kind::Row).unwrap_err();
     assert_eq!(errors.0[0].hint.as_deref(), Some("did you mean `lower`?"));
