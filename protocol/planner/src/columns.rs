@@ -51,6 +51,12 @@ pub(super) fn has_suffix(inspection: &Inspection, name: &str) -> bool {
     suffixed.any(|column| same_name(column, name))
 }
 
+/// Whether a nested field is taken whole, so that no expression reaches its `char(n)` values.
+fn keeps_padding(field: &Projected) -> bool {
+    let is_whole = field.fields.is_empty() && !field.is_dropped && matches!(field.value, ColumnValue::Source(_));
+    is_whole && !field.data_type.is_primitive() && field.data_type.has_padding()
+}
+
 impl Columns {
     /// Maps the columns of one dataset.
     pub(super) fn of(policy: &Policy, inspection: &Inspection) -> Self {
@@ -160,7 +166,15 @@ impl Columns {
                 }
                 let rebuilt = Expression::of_plan(&column.sql(), Kind::Row)
                     .map_err(|errors| NotLowered::unfit(errors.to_string(), "compute the column instead"))?;
-                let (sql, data_type) = projection.typed(&rebuilt)?;
+                let trims = is_strict && schema.types.char == Some(CharRule::Trim);
+                if is_strict && column.data_type.has_padding() {
+                    self.padded.push(name.clone());
+                }
+                if trims && let Some(part) = column.with_fields().into_iter().find(|part| keeps_padding(part)) {
+                    let why = format!("the char values within {} cannot be trimmed beside a changed field", part.path);
+                    return Err(NotLowered::unfit(why, "drop that field, or set schema.types.char to keepPadding"));
+                }
+                let (sql, data_type) = projection.typed_with(&rebuilt, trims)?;
                 (computed(sql), data_type.unwrap_or_else(|| column.data_type.clone()))
             }
             ColumnValue::Source(_) => (Origin::Source { column: column.path.clone() }, column.data_type.clone()),
@@ -171,7 +185,10 @@ impl Columns {
             }
         };
         let is_computed = matches!(origin, Origin::Computed { .. });
-        let (data_type, conversion) = match &column.cast {
+        // A cast of `char(n)` to a string says nothing about its padding.
+        let is_char = is_strict && !is_computed && matches!(from, DataType::Char { .. });
+        let cast = if is_char && column.cast == Some(DataType::String) { None } else { column.cast.as_ref() };
+        let (data_type, conversion) = match cast {
             Some(to) if is_computed && conversion::natural(&from, &schema.types) == *to => {
                 (to.clone(), Conversion::Same)
             }

@@ -22,10 +22,11 @@ pub use aggregate::{AggregateFunction, Aggregated, Parts};
 pub use term::{Constant, Digest, Form, JsonStep, Operation, Term, TimePart};
 pub use uses::ValueUse;
 
+use super::functions::SUBSCRIPT;
 use super::tree::{Node, Operator, Test};
 use super::{Expression, Kind, UnknownColumns};
 use skein_model::text::sql::KEYED_HASH;
-use skein_model::types::DataType;
+use skein_model::types::{DataType, is_same_name};
 
 /// Why an expression has no certain meaning over the columns of a dataset.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -84,7 +85,8 @@ impl Expression {
             let next = doubt.hint.clone().unwrap_or_default();
             return Err(Objection::new(format!("line {}, column {}: {doubt}", doubt.line, doubt.column), next).into());
         }
-        let tree = without_padding(self.tree.clone(), columns);
+        let is_padded = |node: &Node| matches!(node, Node::Column(_)) && is_char(node, columns);
+        let tree = without_padding(self.tree.clone(), is_padded);
         let plain = Self { tree, ..self.clone() };
         let sql = plain.render(super::resolver(&names))?;
         let again = Self::of_plan(&sql, self.kind).map_err(|errors| {
@@ -98,6 +100,14 @@ impl Expression {
         Ok((sql, (!value.is_null() || value.data_type != DataType::Boolean).then_some(value.data_type)))
     }
 
+    /// Trims the `char(n)` fields and elements that it reads, as [`Self::planned_value`] trims such columns.
+    #[must_use]
+    pub fn with_trimmed_fields(mut self, columns: &[(&str, &DataType)]) -> Self {
+        let is_padded = |node: &Node| !matches!(node, Node::Column(_)) && is_char(node, columns);
+        self.tree = without_padding(self.tree, is_padded);
+        self
+    }
+
     /// The expression over `columns`, by whose order the term names them.
     ///
     /// # Errors
@@ -107,15 +117,37 @@ impl Expression {
     }
 }
 
+fn is_char(node: &Node, columns: &[(&str, &DataType)]) -> bool {
+    matches!(declared_type(node, columns), Some(DataType::Char { .. }))
+}
+
+/// The type that the source declares for a column or a part of one. Terms have `string` in place of `char(n)`.
+fn declared_type<'a>(node: &Node, columns: &[(&str, &'a DataType)]) -> Option<&'a DataType> {
+    match node {
+        Node::Column(column) => position_of(&column.name, columns).map(|position| columns[position].1),
+        Node::Field(value, name) => match declared_type(value, columns)? {
+            DataType::Struct(fields) => Some(&fields.iter().find(|field| is_same_name(&field.name, name))?.data_type),
+            DataType::Map(_, item) => Some(item),
+            _ => None,
+        },
+        Node::Call(function, arguments) if function.name == SUBSCRIPT.name => {
+            match declared_type(arguments.first()?, columns)? {
+                DataType::Array(item) | DataType::Map(_, item) => Some(item),
+                _ => None,
+            }
+        }
+        _ => None,
+    }
+}
+
+fn position_of(name: &str, columns: &[(&str, &DataType)]) -> Option<usize> {
+    let exact = columns.iter().position(|(column, _)| *column == name);
+    exact.or_else(|| columns.iter().position(|(column, _)| column.to_lowercase() == name.to_lowercase()))
+}
+
 /// `char(n)` is filled up with spaces, of which Hive sees none in an expression; in what such a column is compared with, it
 /// sees none at the end.
-fn without_padding(tree: Node, columns: &[(&str, &DataType)]) -> Node {
-    let padded = |node: &Node| {
-        let Node::Column(column) = node else { return false };
-        let named = |(name, _): &&(&str, &DataType)| name.to_lowercase() == column.name.to_lowercase();
-        let exact = columns.iter().find(|(name, _)| *name == column.name).or_else(|| columns.iter().find(named));
-        matches!(exact, Some((_, DataType::Char { .. })))
-    };
+fn without_padding(tree: Node, padded: impl Fn(&Node) -> bool) -> Node {
     let mut has_padded = false;
     tree.visit(&mut |node| has_padded |= padded(node));
     if !has_padded {
@@ -240,10 +272,7 @@ impl Typing<'_> {
     }
 
     fn column(&self, name: &str) -> Typed {
-        let exact = self.columns.iter().position(|(column, _)| *column == name);
-        let found =
-            exact.or_else(|| self.columns.iter().position(|(column, _)| column.to_lowercase() == name.to_lowercase()));
-        let Some(index) = found else {
+        let Some(index) = position_of(name, self.columns) else {
             return Err(Objection::new(format!("there is no column {name}"), "correct the name"));
         };
         let data_type = match self.columns[index].1 {

@@ -150,7 +150,11 @@ impl Rules {
     fn filter(&mut self, filter: &Expression, inspection: &Inspection) {
         let columns: Vec<(&str, &DataType)> =
             inspection.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
-        match filter.with_numbers(|path| inspection.numerals(path)).planned(&columns) {
+        let mut filter = filter.with_numbers(|path| inspection.numerals(path));
+        if inspection.inputs.reading.is_strict {
+            filter = filter.with_trimmed_fields(&columns);
+        }
+        match filter.planned(&columns) {
             Ok(sql) => {
                 self.notes.push(RuleNote::Filter { sql: sql.clone() });
                 self.rules.push(PlannedRule { id: "filter".to_owned(), rule: Rule::Filter { sql } });

@@ -1,6 +1,7 @@
 //! Tests the padding of `char(n)` within nested types, in comparisons, and in loads into existing tables.
 
 use skein_model::ids::TableUuid;
+use skein_model::plan::Origin;
 use skein_model::plan::change::{ExistingTable, TableDefinition, TableLayout};
 use skein_model::round::{TargetFile, TargetHead};
 
@@ -68,4 +69,48 @@ fn a_comparison_does_not_trim_only_the_source() {
     let mut policy = policy("");
     policy.spec.strategy = skein_policy::Strategy::Compare;
     assert_eq!(Columns::of(&policy, &new_table()).target[2].conversion, Conversion::Widen);
+}
+
+fn with_struct(mut source: Inspection, data_type: &str, spec: &str) -> Planned {
+    source.columns[4].data_type = data_type.parse().unwrap();
+    planned(spec, &source)
+}
+
+#[test]
+fn a_filter_sees_no_padding_in_fields_and_elements() {
+    let filter = |source: Inspection| {
+        let spec = "  filter: arr.a = 'SE ' or arr.b[0] = 'SE'\n";
+        let Planned::Ready(plan) = with_struct(source, "struct<a:char(3),b:array<char(3)>>", spec) else {
+            panic!("refused")
+        };
+        let Rule::Filter { sql } = plan.rules[0].rule.clone() else { panic!("{:?}", plan.rules) };
+        sql
+    };
+    assert_eq!(filter(new_table()), "rtrim(`arr`['a']) = 'SE' OR rtrim(`arr`['b'][0]) = 'SE'");
+    assert_eq!(filter(inspection()), "`arr`['a'] = 'SE ' OR `arr`['b'][0] = 'SE'");
+}
+
+#[test]
+fn a_rule_on_one_field_does_not_keep_the_padding_of_the_others() {
+    let is_trimmed = |source: Inspection, types: &str| {
+        let spec = format!("  schema: {{ drop: [arr.b]{types} }}\n");
+        let Planned::Ready(plan) = with_struct(source, "struct<a:char(3),b:int>", &spec) else { panic!("refused") };
+        let Origin::Computed { sql, .. } = &plan.target.columns[4].origin else { panic!("it is not built again") };
+        sql.contains("rtrim(`arr`['a'])")
+    };
+    assert!(is_trimmed(new_table(), ""));
+    assert!(!is_trimmed(new_table(), ", types: { char: keepPadding }"));
+    assert!(!is_trimmed(inspection(), ""));
+    let beside_array = with_struct(new_table(), "struct<a:array<char(3)>,b:int>", "  schema: { drop: [arr.b] }\n");
+    assert!(matches!(beside_array, Planned::Refused(_)));
+}
+
+#[test]
+fn a_cast_to_a_string_does_not_keep_the_padding() {
+    let conversion = |source: Inspection| {
+        let policy = policy("  schema: { cast: [{ column: c, type: string }] }\n");
+        Columns::of(&policy, &source).target[2].conversion.clone()
+    };
+    assert_eq!(conversion(new_table()), Conversion::TrimPadding);
+    assert_eq!(conversion(inspection()), Conversion::Widen);
 }

@@ -238,13 +238,21 @@ impl<'a> Projection<'a> {
 
     /// The canonical SQL of an expression over the source's columns, and its type unless it is a bare null.
     pub fn typed(&self, expression: &Expression) -> Result<(String, Option<DataType>), NotLowered> {
+        // Tables that were published before format 11 keep the padding of fields.
+        self.typed_with(expression, self.source.inputs.reading.is_strict)
+    }
+
+    /// The same, with or without the padding of the `char(n)` fields that it reads.
+    pub fn typed_with(&self, expression: &Expression, trims: bool) -> Result<(String, Option<DataType>), NotLowered> {
         let columns: Vec<_> =
             self.source.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
-        expression.with_numbers(|path| self.source.numerals(path)).planned_value(&columns).map_err(
-            |error| match error {
-                NotPlanned::Columns(unknown) => NotLowered::Missing(Absent::Other(unknown.to_string())),
-                NotPlanned::Meaning(objection) => NotLowered::Unfit(objection),
-            },
-        )
+        let mut expression = expression.with_numbers(|path| self.source.numerals(path));
+        if trims {
+            expression = expression.with_trimmed_fields(&columns);
+        }
+        expression.planned_value(&columns).map_err(|error| match error {
+            NotPlanned::Columns(unknown) => NotLowered::Missing(Absent::Other(unknown.to_string())),
+            NotPlanned::Meaning(objection) => NotLowered::Unfit(objection),
+        })
     }
 }
