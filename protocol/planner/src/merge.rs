@@ -74,7 +74,7 @@ pub fn unite(policy: &Policy, mut tables: Vec<Inspection>, earlier: &EarlierColu
         add_column(&mut union, column, &found[&column.name.to_lowercase()], tables.len());
     }
     for table in &tables {
-        union.problems.extend(check_suffixes(table, &found).err());
+        union.problems.extend(check_suffixes(table, &tables, &found).err());
     }
     settled.add_to(&mut union);
     union.problems.extend(check_widths(&tables).err());
@@ -92,21 +92,36 @@ pub fn unite(policy: &Policy, mut tables: Vec<Inspection>, earlier: &EarlierColu
     union
 }
 
-/// Refuses a spelling that has a suffix in `table` and none in another, as `Id` has beside `id`. `found` has all tables' columns.
+/// Refuses a spelling that has a suffix in `table` and none in another, as `Id` has beside `id`, and a suffix that makes the name
+/// of another table's own column, such as `v_2`. `found` has all tables' columns.
 fn check_suffixes(
     table: &Inspection,
+    tables: &[Inspection],
     found: &BTreeMap<String, Vec<(&TableName, &SourceColumn)>>,
 ) -> Result<(), Problem> {
-    for spelling in
-        table.columns.iter().filter(|one| has_suffix(table, &one.name)).filter_map(|one| without_suffix(&one.name))
-    {
+    let refusal = |name: &str, why: String| {
+        let next = "Give the columns the same names in all tables";
+        Err(Problem::new(Code::ColumnAmbiguous, format!("merge of column {name}"), why, next))
+    };
+    for name in table.columns.iter().map(|one| &one.name).filter(|name| has_suffix(table, name)) {
+        let Some(spelling) = without_suffix(name) else { continue };
         let mut namesakes = found.get(&spelling.to_lowercase()).into_iter().flatten();
         if table.columns.iter().all(|own| own.name != spelling)
             && let Some((other, _)) = namesakes.find(|(_, column)| column.name == spelling)
         {
             let why = format!("{} has it beside another spelling, and {other} has it first or alone", table.dataset);
-            let next = "Give the columns the same names in all tables";
-            return Err(Problem::new(Code::ColumnAmbiguous, format!("merge of column {spelling}"), why, next));
+            return refusal(spelling, why);
+        }
+        // In a round, tables also have the published columns, and no file may show where those came from.
+        let has_own = |other: &&Inspection| find(&other.columns, name).is_some() && !has_suffix(other, name);
+        if !table.inputs.is_round
+            && let Some(other) = tables.iter().find(has_own)
+        {
+            let why = format!(
+                "it is a repeated {spelling} in {}, and a column of its own in {}",
+                table.dataset, other.dataset
+            );
+            return refusal(name, why);
         }
     }
     Ok(())

@@ -349,9 +349,11 @@ fn merged_text_tables_are_read_as_the_files_of_one_folder_would_be() {
     assert!(refusal.contains("SCHEMA_CONFLICT"), "{refusal}");
 
     let files = r"mkdir -p c.db/{a,b} d.db/a; printf 'id,Id\n1,2\n' > c.db/a/x.csv; printf 'Id,id\n4,3\n' > c.db/b/x.csv
-                  printf 'id,id\n1,2\n' > d.db/a/x.csv";
+                  printf 'id,id\n1,2\n' > d.db/a/x.csv
+                  mkdir -p e.db/{a,b}; printf 'v,v\n1,2\n' > e.db/a/x.csv; printf 'v,v_2\n3,4\n' > e.db/b/x.csv";
     without_node(&world, files, 0);
-    for refusal in [merge("c.db", "", 3), merge("d.db", "schema: {mask: [{column: id, with: redact}]}", 3)] {
+    let masked = "schema: {mask: [{column: id, with: redact}]}";
+    for refusal in [merge("c.db", "", 3), merge("d.db", masked, 3), merge("e.db", "", 3)] {
         assert!(refusal.contains("COLUMN_AMBIGUOUS"), "{refusal}");
     }
 }
