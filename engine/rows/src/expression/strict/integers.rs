@@ -30,6 +30,10 @@ fn digits(value: &Value, row: usize) -> Option<i128> {
     value.whole(row).map(i128::from).or(value.decimal(row)).or_else(|| numbers::decimal(value.text(row)?, 0))
 }
 
+fn compares(operation: &Operation) -> bool {
+    matches!(operation, Operation::Equal | Operation::Less | Operation::LessOrEqual | Operation::Same | Operation::In)
+}
+
 /// Where an argument of a comparison equals the first only as a double, moves it to the next double on the right side.
 pub(in crate::expression) fn separate_integers(
     run: &Run<'_>,
@@ -37,11 +41,7 @@ pub(in crate::expression) fn separate_integers(
     terms: &[Term],
     arguments: &mut [Value],
 ) -> Result<(), Why> {
-    let compares = matches!(
-        operation,
-        Operation::Equal | Operation::Less | Operation::LessOrEqual | Operation::Same | Operation::In
-    );
-    if !compares || !terms.iter().filter_map(converted).any(|term| term.data_type == DataType::String) {
+    if !compares(operation) || !terms.iter().filter_map(converted).any(|term| term.data_type == DataType::String) {
         return Ok(());
     }
     for place in 1..terms.len() {
@@ -68,7 +68,8 @@ pub(in crate::expression) fn separate_integers(
     Ok(())
 }
 
-/// Adds a failure to each alternative whose integer became the result only as a rounded double, as in `coalesce(id, 0.5e0)`.
+/// Adds a failure to each alternative whose integer became the result only as a rounded double, as in `coalesce(id, 0.5e0)`, and
+/// to each integer that equals a double only when it is rounded.
 pub(in crate::expression) fn find_rounded<'t>(
     run: &Run<'_>,
     operation: &Operation,
@@ -77,13 +78,21 @@ pub(in crate::expression) fn find_rounded<'t>(
     result: &Value,
     failures: &mut [Failures<'t>],
 ) -> Result<(), Why> {
-    if !matches!(operation, Operation::Case | Operation::Coalesce | Operation::Greatest | Operation::Least) {
+    let chooses = matches!(operation, Operation::Case | Operation::Coalesce | Operation::Greatest | Operation::Least);
+    if !chooses && !compares(operation) {
         return Ok(());
     }
     for (place, term) in terms.iter().enumerate() {
         let Some(integer) = converted_number(term) else { continue };
+        let mut doubles = vec![result];
+        if !chooses {
+            // Two converted integers have been compared by their digits.
+            let stored = terms.iter().zip(call.arguments).filter(|(other, _)| converted_number(other).is_none());
+            doubles = stored.map(|(_, value)| value).collect();
+        }
         let large_result = |row: usize| {
-            result.real(row).filter(|real| real.abs() >= INEXACT && call.arguments[place].real(row) == Some(*real))
+            let real = call.arguments[place].real(row).filter(|real| real.abs() >= INEXACT)?;
+            doubles.iter().any(|double| double.real(row) == Some(real)).then_some(real)
         };
         if (0..call.rows).all(|row| large_result(row).is_none()) {
             continue;

@@ -76,7 +76,7 @@ impl Failed<'_> {
             (Fault::Doubt, _) => format!("versions of Hive read a value{of} as different days; try_cast gives null"),
             (Fault::Rounded, _) => {
                 format!(
-                    "a value{of} has more digits than a double; cast the alternatives to a decimal, or round it with try_cast"
+                    "a value{of} has more digits than a double; cast the values to decimals, or round it with try_cast"
                 )
             }
             (Fault::Misordered, _) => {
