@@ -7,7 +7,9 @@ use std::path::Path;
 
 use skein_engine_formats::schema::partitions::{self, KeyValue};
 use skein_engine_storage::fingerprint::Identity;
+use skein_model::loss::LossKind;
 use skein_model::note::ListingNote;
+use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::{Code, Problem};
 use skein_model::round::Partition;
 use skein_model::source::SourceFiles;
@@ -150,7 +152,9 @@ impl Walk<'_> {
         let is_omitted = self.implied_key(name, 0).is_none() || is_beside_years();
         if is_omitted {
             self.findings.note(ListingNote::ReadAsExport);
-            self.omit_unread(&format!("{name}/"), "records that Firehose could NOT deliver");
+            let why = "records that Firehose could NOT deliver; to keep them, move them out and copy them as a table";
+            let omission = Omission::file(OmissionKind::UnreadFiles, &format!("{name}/")).with_detail(why);
+            self.findings.omit(omission.losing(LossKind::LeftoverFiles));
         }
         is_omitted
     }

@@ -156,6 +156,7 @@ fn the_records_that_firehose_could_not_deliver_are_named() {
     assert_eq!(columns(&found), ["id bigint", "dir0 string partition"]);
     assert_eq!(found.files.at(0).rows, Some(2));
     assert_eq!(found.omissions.entries()[0].examples, ["processing-failed/"]);
+    assert_eq!(found.omissions.entries()[0].loss(), Some(skein_model::loss::LossKind::LeftoverFiles));
 }
 
 #[test]

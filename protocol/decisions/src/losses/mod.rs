@@ -12,7 +12,7 @@ use itertools::Itertools;
 use skein_model::evidence::TableEvidence;
 use skein_model::loss::{AcceptedLosses, LossAnswer, LossConsent, LossKind, LossQuestion};
 use skein_model::note::{NoteKind, RuleNote};
-use skein_model::omission::Omission;
+use skein_model::omission::{Omission, OmissionKind};
 use skein_model::plan::{Plan, PlanKind, PlannedChecks, TargetColumn};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::shown;
@@ -78,7 +78,10 @@ fn of_run(plan: &Plan, evidence: &TableEvidence) -> BTreeMap<LossKind, FoundLoss
     if !matches!(plan.kind(), PlanKind::FirstCopy | PlanKind::Update(_)) {
         return BTreeMap::new();
     }
-    let listed = plan.omissions.entries().iter().chain(evidence.skipped.entries()).cloned();
+    // Records that a stream could not deliver must not stop the sync of the others. The retirement asks about them.
+    let is_asked =
+        |one: &&Omission| one.kind != OmissionKind::UnreadFiles || matches!(plan.kind(), PlanKind::FirstCopy);
+    let listed = plan.omissions.entries().iter().filter(is_asked).chain(evidence.skipped.entries()).cloned();
     by_kind(listed.chain(evidence.changed_values()), &plan.checks)
 }
 
@@ -152,12 +155,6 @@ pub fn decide(
         return LossVerdict::Publish(accepted);
     }
     LossVerdict::Ask(problem(questions, &found, hashed).of(&plan.source.dataset))
-}
-
-/// Judges what the plan of a first copy shows before any row is read. The rows may raise further questions.
-#[must_use]
-pub fn before_first_copy(plan: &Plan, answers: &[LossAnswer]) -> LossVerdict {
-    decide(plan, &TableEvidence::default(), &new_hashes(plan, &[]), answers, &AcceptedLosses::new())
 }
 
 fn covers(consent: LossConsent, lost: u64, rows: u64) -> bool {

@@ -76,6 +76,15 @@ fn omissions_that_lose_no_data_ask_nothing() {
 }
 
 #[test]
+fn undelivered_records_stop_a_first_copy_and_no_round() {
+    let mut plan = sample("");
+    plan.omissions.add(Omission::file(OmissionKind::UnreadFiles, "processing-failed/").losing(LossKind::LeftoverFiles));
+    assert_eq!(asked(&judged(&plan, &nulled(0, 10), &[], &NOTHING)), [("leftoverFiles".to_owned(), 1)]);
+    plan.follow.get_or_insert_default().round = Some(Box::default());
+    assert_eq!(published(judged(&plan, &nulled(0, 10), &[], &NOTHING)), NOTHING);
+}
+
+#[test]
 fn a_later_round_asks_only_about_a_clearly_larger_share() {
     let plan = sample("");
     let first = published(judged(&plan, &nulled(10, 1_000), &["nulledValues"], &NOTHING));
