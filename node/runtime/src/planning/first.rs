@@ -77,7 +77,7 @@ async fn plan_knowing(
         }
         // Only a listing tells the age and the partitions of a staging folder.
         let has_staging = inspection.omissions.entries().iter().any(|one| one.kind == OmissionKind::UncommittedFiles);
-        if has_staging && since.is_some() && listed.is_none() && inspection.problems.is_empty() {
+        if has_staging && listed.is_none() && inspection.problems.is_empty() {
             let (_, listing) = list(core, &policy, subject, &found).await?;
             let running = first::running_job(&listing, &inspection.columns, core.now());
             inspection.problems.extend(running.map(|problem| problem.of(&subject.dataset)));

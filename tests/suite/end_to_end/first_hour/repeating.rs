@@ -21,6 +21,8 @@ fn a_copy_anew_rolls_back_only_the_tables_whose_new_plan_would_run() {
     let changes = "cd wh/a.db; mkdir -p busy/dt=1/_temporary/0
         rm cut/dt=1/a.csv; echo 'PAR1 cut off' >cut/dt=1/a.parquet";
     run(folder, changes, 0);
+    let said = run(folder, "skein copy wh/a.db/busy other --dry-run", 3);
+    assert!(said.contains("partition dt=1 is being written"), "{said}");
 
     let anew = "skein copy wh lake --anew --policy - <<<'filter: id > 1'";
     let said = run(folder, anew, 3);
