@@ -18,31 +18,37 @@ use skein_engine_storage::places::Places;
 use skein_model::note::{NameList, TextNote};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::FilePositions;
-use skein_model::source::{RecordedReading, SourceColumn, SourceFile};
+use skein_model::source::{RecordedReading, SourceColumn, SourceFile, SourceFiles};
 use skein_model::types::NameIndex;
 
 use crate::columns::parquet_types::MAX_NOTED;
 use crate::findings::Findings;
 use crate::listing::{Found, Listing};
-use crate::location::unreadable;
+use crate::location::{names, unreadable, unrelated};
 
 /// Files whose footers are held at once.
 pub(crate) const FILES_AT_ONCE: usize = 4_096;
 /// A tail is compared with so many earlier kinds. If it is like an older one, that only costs memory.
 const COMPARED_KINDS: usize = 256;
+/// The first files, whose names show which of them are stray.
+const COMPARED_NAMES: usize = 100;
 /// The kind of a file whose tail cannot be read.
 const UNREAD: u32 = u32::MAX;
 
-/// The meaning of the first file's first bytes.
+/// The meaning of the first file's first bytes. A stray file does not count, or the table's own files would seem damaged.
 pub(crate) fn first_magic(places: &Places, listing: &Listing, findings: &mut Findings) -> Option<Magic> {
-    let first = listing.files.iter().next()?;
+    let sample: SourceFiles = listing.files.list.iter().take(COMPARED_NAMES).collect();
+    let strays = unrelated::side_file_patterns(&sample);
+    let first = listing.files.iter().find(|found| !names::is_excluded(&strays, &found.relative));
+    let first = first.or_else(|| listing.files.iter().next())?;
     match magic::magic_of(places, &first.path) {
         Ok(magic) => Some(magic),
         Err(error) => {
             findings.add(unreadable(&first.path, &error));
             if Archived::caused(&error) {
-                for (number, files) in listing.files.chunks(FILES_AT_ONCE).enumerate() {
-                    count_archived(places, &files[usize::from(number == 0)..], findings);
+                for mut files in listing.files.chunks(FILES_AT_ONCE) {
+                    files.retain(|found| found.path != first.path);
+                    count_archived(places, &files, findings);
                 }
             }
             None

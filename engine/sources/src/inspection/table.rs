@@ -21,6 +21,9 @@ use crate::listing::Coverage;
 use crate::observation::Observation;
 use crate::seen::Seen;
 
+/// A batch needs about 60 KiB for each column, whatever its rows.
+const MAX_COLUMNS: usize = 16_384;
+
 impl HiveSource {
     /// Looks at one table. What prevents a migration is among the inspection's problems; `target` is passed on.
     ///
@@ -91,6 +94,9 @@ impl HiveSource {
         if is_unpublished {
             problems.extend(notes.kinds().filter_map(incomplete_export).map(|problem| problem.of(dataset)));
         }
+        if reading.is_strict && seen.columns.len() > MAX_COLUMNS {
+            problems.push(too_wide(seen.columns.len()).of(dataset));
+        }
         let problems = findings::whole(problems)?;
         let partitioning = match &seen.format {
             Some(SourceFormat::Delta(format)) => format.partitioning(),
@@ -150,6 +156,11 @@ fn comment_units(omissions: &Omissions, seen: &mut Seen) {
         let separator = if comment.is_empty() { "" } else { "; " };
         *comment = format!("{comment}{separator}{field}{name}, {unit}");
     }
+}
+
+fn too_wide(columns: usize) -> Problem {
+    let why = format!("it has {columns}, and at most {MAX_COLUMNS} are supported");
+    Problem::new(Code::LayoutUnsupported, "The table has too many columns", why, "Divide it into narrower tables")
 }
 
 fn incomplete_export(note: &NoteKind) -> Option<Problem> {

@@ -128,6 +128,18 @@ fn a_refusal_names_a_pattern_that_leaves_the_side_files_out() {
 }
 
 #[test]
+fn a_stray_file_that_sorts_first_does_not_make_the_others_damaged() {
+    let warehouse = Warehouse::new(None);
+    warehouse.parquet("t/p1.parquet", 3);
+    warehouse.parquet("t/p2.parquet", 3);
+    warehouse.text("t/notes.txt", "ask Ann about these\n");
+    let problems = warehouse.inspect("t").problems;
+    let [problem] = problems.as_slice() else { panic!("{problems:?}") };
+    assert!(problem.what.contains("notes.txt"), "{problem}");
+    assert!(problem.next.contains("--exclude-files 'notes.txt'"), "{problem}");
+}
+
+#[test]
 fn the_patterns_of_a_connection_apply_before_the_layout_is_detected() {
     let files = [("s_1.csv", "id,n\n1,2\n"), ("totals.csv", "all,sum\n1,2\n"), ("old/s_1.csv", "id,n\n1,1\n")];
     let table = only(tables_with(&files, |config, _| config.exclude_files = vec!["totals.*".into(), "old".into()]));

@@ -52,6 +52,8 @@ fn a_first_row_of_strings_needs_an_answer_unless_it_shows_names() {
         "al_b,rome\ncy_2,Graz\n",
         "Al,Kansas City\nCy,Graz\n",
         "Al,7\nCy,8\n",
+        "Ann,title\nBob,other\n",
+        "ann,email\nbob,phone\n",
         &many("3M,Rome"),
     ] {
         let found = of_csv(text);
@@ -64,6 +66,7 @@ fn a_first_row_of_strings_needs_an_answer_unless_it_shows_names() {
         "dept_no,site\nsales,graz\n",
         "homeTown,pet\nGraz,cat\n",
         "id,total\n",
+        "id,name,URL\nx,Anna,here\n",
         &many("who,where"),
     ] {
         let found = of_csv(text);
@@ -74,6 +77,13 @@ fn a_first_row_of_strings_needs_an_answer_unless_it_shows_names() {
     let typed = of_csv("Who,Age\nAnna,3\n");
     assert_eq!(typed.problems, []);
     assert!(!typed.notes.sentences().iter().any(|note| note.contains("--header")));
+}
+
+#[test]
+fn a_table_with_too_many_columns_is_refused() {
+    let names: Vec<String> = (0..16_385).map(|number| format!("c{number}")).collect();
+    let found = of_csv(&format!("{}\n{}\n", names.join(","), vec!["1"; names.len()].join(",")));
+    assert_eq!(codes(&found), [Code::LayoutUnsupported]);
 }
 
 #[test]

@@ -239,7 +239,8 @@ fn sample_in(body: &str, dialect: &CsvDialect) -> impl Iterator<Item = Vec<Strin
 /// Whether the first row of the CSV file that begins with `head` may be one of its rows, because nothing shows that it has names.
 ///
 /// `name,country` has common names, and `dept_no,site` above `D1,Graz` has an identifier. `al,rome` differs from `Cy,Graz` only in
-/// case, which counts only if many rows follow and none is like it.
+/// case, which counts only if many rows follow and none is like it. `Ann,email` mixes two styles, so its one common name does
+/// not count.
 pub(super) fn has_header_like_rows(head: &[u8], format: &PlainFormat) -> Result<bool, TextError> {
     const MANY_ROWS: usize = 20;
     let Some(dialect) = format.csv.as_ref().filter(|dialect| dialect.header) else { return Ok(false) };
@@ -247,6 +248,7 @@ pub(super) fn has_header_like_rows(head: &[u8], format: &PlainFormat) -> Result<
     let body: String = text.split_inclusive('\n').skip(format.skip_lines as usize).collect();
     let rows: Vec<_> = sample_in(&body, dialect).collect();
     let [header, rows @ ..] = rows.as_slice() else { return Ok(false) };
+    let mut common_names = 0;
     let mut has_name = false;
     let mut unlike_columns = 0;
     for (position, name) in header.iter().enumerate() {
@@ -255,12 +257,17 @@ pub(super) fn has_header_like_rows(head: &[u8], format: &PlainFormat) -> Result<
             return Ok(true);
         }
         let values = rows.iter().filter_map(|row| row.get(position)).filter(|value| !value.is_empty());
+        // A column of words such as `email` and `text` has them as its values.
+        common_names += usize::from(is_common_name(name) && !values.clone().any(|value| is_common_name(value)));
         let forms: Vec<_> = values.map(|value| FieldForm::of(value)).collect();
         let has_identifiers = forms.iter().any(|form| form.is_identifier);
         let is_unlike = !name.is_empty() && !forms.is_empty() && !forms.contains(&form);
         unlike_columns += usize::from(is_unlike);
-        has_name |= is_common_name(name) || is_unlike && form.is_identifier && !has_identifiers;
+        has_name |= is_unlike && form.is_identifier && !has_identifiers;
     }
+    let begins_with = |is_of_case: fn(char) -> bool| header.iter().any(|name| name.starts_with(is_of_case));
+    let mixes_styles = begins_with(char::is_uppercase) && begins_with(char::is_lowercase);
+    has_name |= common_names > usize::from(mixes_styles);
     Ok(!has_name && (rows.len() < MANY_ROWS || unlike_columns * 2 <= header.len()))
 }
 
