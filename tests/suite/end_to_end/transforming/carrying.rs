@@ -18,3 +18,22 @@ fn chunks_are_carried_over_in_a_copy_and_a_round_and_readers_find_their_rows_wit
     assert_eq!(world.readers.document("carried/tables.py", &["check", &source, &catalog]), json!([]));
     Cli::alone().run_with(&[&copy[..], &["--verify"]].concat(), &rules).ended_with(0);
 }
+
+#[test]
+fn chunks_are_carried_over_from_delta_and_iceberg_tables_and_into_a_merge() {
+    let world = World::empty();
+    let folder = world.root().join("carried").display().to_string();
+    let written = world.readers.document("carried/other_sources.py", &["write", &folder]);
+    for name in ["delta", "iceberg", "merged"] {
+        let mut rules = written["rules"].clone();
+        rules["target"] = json!({ "name": "carried.{table}" });
+        if name == "merged" {
+            rules["target"]["name"] = json!("carried.merged");
+            rules["strategy"] = json!("merge");
+        }
+        let source = format!("{folder}/{name}");
+        let lake = format!("{folder}/lake");
+        Cli::alone().run_with(&["copy", &source, &lake, "--policy", "-"], &rules.to_string()).ended_with(0);
+    }
+    assert_eq!(world.readers.document("carried/other_sources.py", &["check", &folder]), json!([]));
+}
