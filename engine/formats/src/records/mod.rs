@@ -17,6 +17,7 @@ use arrow::array::RecordBatch;
 use skein_engine_storage::files::Opened;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{BinaryFormat, RecordFormat, SourceColumn, TextFormat};
+use skein_model::types::DataType;
 
 use super::kind::Container;
 use super::text::{BatchBuilder, LineParser, MAX_BATCH_BYTES, Record, TextAccount, TextError};
@@ -42,8 +43,8 @@ enum Rows {
 pub struct RecordReader {
     rows: Rows,
     batch: BatchBuilder,
-    /// The number of described columns.
-    width: usize,
+    /// The types of the described columns.
+    types: Vec<DataType>,
     /// The number of the current row, from 1.
     row: u64,
 }
@@ -74,7 +75,8 @@ impl RecordReader {
                 }
             },
         };
-        Ok(Self { rows, batch: BatchBuilder::new(columns), width: columns.len(), row: 0 })
+        let types = columns.iter().map(|column| column.data_type.clone()).collect();
+        Ok(Self { rows, batch: BatchBuilder::new(columns), types, row: 0 })
     }
 
     /// How the values were read so far, column by column.
@@ -126,12 +128,18 @@ impl RecordReader {
             }
             Rows::TextCells(file, format) => {
                 let Some(length) = file.next_row()? else { return Ok(None) };
+                if let Some(check) = &self.batch.account.field_check {
+                    for (index, data_type) in self.types.iter().enumerate() {
+                        let cell = file.cell(index).unwrap_or_default();
+                        check.nested(cell, data_type, 1, format).map_err(DecodeFailure::Misfit)?;
+                    }
+                }
                 for (index, (name, column, tally)) in self.batch.columns().enumerate() {
                     let pushed = column.push(file.cell(index), 1, format, tally);
                     pushed.map_err(|unfit| without_line(TextError::of(unfit, self.row, name)))?;
                 }
                 let is_value = |cell: &&[u8]| !cell.is_empty() && *cell != format.null_text.as_bytes();
-                self.batch.account.add_surplus(file.cells_after(self.width).filter(is_value).count() as u64);
+                self.batch.account.add_surplus(file.cells_after(self.types.len()).filter(is_value).count() as u64);
                 Ok(Some(length))
             }
             Rows::BinaryCells(file, format) => {
@@ -140,7 +148,7 @@ impl RecordReader {
                     let field = file.cell(index).and_then(|cell| binary::of_cell(cell, column));
                     binary::push(column, field, format, tally).map_err(|failure| in_binary_column(name, failure))?;
                 }
-                let values = file.cells_after(self.width).filter(|cell| !cell.is_empty());
+                let values = file.cells_after(self.types.len()).filter(|cell| !cell.is_empty());
                 self.batch.account.add_surplus(values.count() as u64);
                 Ok(Some(length))
             }

@@ -209,3 +209,19 @@ fn values_beyond_the_last_column_are_counted_and_nulls_are_not() {
     let (values, tally) = read(RcFile, "struct<a:int>", &rc(&[1], &[3], &[0b11, 1, 2])).unwrap();
     assert_eq!((values[0].as_str(), tally.skipped), ("{a: 1}", 1));
 }
+
+#[test]
+fn with_a_mask_a_struct_in_a_text_cell_may_have_no_surplus_field() {
+    let data_type = "struct<email:string,city:string>".parse().unwrap();
+    let columns = [SourceColumn { name: "c".to_owned(), data_type, partition: false }];
+    let format = RecordFormat::Text(TextFormat::default());
+    for (cell, is_refused) in [(b"a@b\x02c", false), (b"a\x02b\x02c", true)] {
+        let mut file = tempfile::tempfile().unwrap();
+        file.write_all(&rc(&[1], &[5], cell)).unwrap();
+        let mut reader = RecordReader::open(&Opened::local(file).unwrap(), RcFile, &columns, &format).unwrap();
+        let mut check = crate::text::FieldCheck::new(&[true], false);
+        check.end_sample();
+        reader.account().field_check = Some(check);
+        assert_eq!(reader.next_batch(2).is_err(), is_refused, "{cell:?}");
+    }
+}

@@ -7,6 +7,11 @@
 
 use std::collections::BTreeMap;
 
+use skein_model::source::TextFormat;
+use skein_model::types::{DataType, union_member};
+
+use super::{columns, fields};
+
 /// The check of one file.
 #[derive(Debug, Clone)]
 pub struct FieldCheck {
@@ -60,11 +65,29 @@ impl FieldCheck {
         Ok(())
     }
 
-    /// Checks a struct that has `found` parts for so many `fields`.
-    pub(super) fn nested(&self, found: usize, fields: usize) -> Result<(), String> {
-        if found > fields && self.sample.is_none() {
-            return Err("a struct has surplus fields, so a masked value may be in another field".to_owned());
+    /// Checks the `text` of a value whose parts have the separator of this `level`. No mask reaches into an array or a map, so only
+    /// structs and the structs in their fields count.
+    pub(crate) fn nested(
+        &self,
+        text: &[u8],
+        data_type: &DataType,
+        level: usize,
+        format: &TextFormat,
+    ) -> Result<(), String> {
+        let DataType::Struct(members) = data_type else { return Ok(()) };
+        // A union's text is the number of a member and its value.
+        let is_union = format.unions && members.first().is_some_and(|first| first.name == union_member(0));
+        if is_union || self.sample.is_some() {
+            return Ok(());
         }
-        Ok(())
+        let separator = columns::separator(format, level);
+        let mut start = 0;
+        for member in members {
+            let end = fields::next(text, start, separator, format.escape);
+            self.nested(&text[start..end.unwrap_or(text.len())], &member.data_type, level + 1, format)?;
+            let Some(end) = end else { return Ok(()) };
+            start = end + 1;
+        }
+        Err("a struct has surplus fields, so a masked value may be in another field".to_owned())
     }
 }

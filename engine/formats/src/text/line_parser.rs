@@ -2,7 +2,6 @@
 
 use skein_model::connection::HiveVersion;
 use skein_model::source::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextFormat};
-use skein_model::types::DataType;
 
 use super::account::{Skipped, TakenKeys};
 use super::json::extent::records_in;
@@ -10,7 +9,7 @@ use super::json::keys::ColumnKeys;
 use super::json::tree;
 use super::json::{JsonRules, Place};
 use super::serdes::SerdeParser;
-use super::{BatchBuilder, CsvFields, Record, TextError, columns, fields, split};
+use super::{BatchBuilder, CsvFields, Record, TextError, fields, split};
 use crate::schema::charsets::Charset;
 
 const BLANK_JSON_LINE: &str =
@@ -159,10 +158,7 @@ impl FieldParsers {
             let ends_empty = fields::surplus(row, &self.starts, separator, escape).all(<[u8]>::is_empty);
             check.line(found, most, ends_empty && row.ends_with(&[separator])).map_err(LineFault::Syntax)?;
             for ((start, end), described) in self.starts.iter().zip(&self.described) {
-                if let DataType::Struct(members) = &described.data_type {
-                    let parts = fields::count(&row[*start..*end], columns::separator(format, 1), format.escape);
-                    check.nested(parts, members.len()).map_err(LineFault::Syntax)?;
-                }
+                check.nested(&row[*start..*end], &described.data_type, 1, format).map_err(LineFault::Syntax)?;
             }
         }
         for (index, described) in self.described.iter().enumerate() {

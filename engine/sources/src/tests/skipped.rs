@@ -62,7 +62,7 @@ fn a_file_that_is_read_whole_skips_nothing() {
 
 /// The numbers of the bad lines in a table of three columns, of which the one at `masked` has a mask.
 fn bad_lines(serde: &str, storage: &Value, masked: usize, file: &str) -> Vec<u64> {
-    let last = if file.contains('\u{2}') { "struct<a:string,b:string>" } else { "string" };
+    let last = if file.contains('\u{2}') { "struct<a:string,b:struct<x:string,y:string>>" } else { "string" };
     let columns = [("a", "string"), ("b", "string"), ("c", last)].map(|(name, of)| json!({ "name": name, "type": of }));
     let table = json!({ "serde": serde, "storage": storage, "columns": columns });
     let warehouse = Warehouse::new(Some(&format!(r#""t": {table}"#)));
@@ -103,4 +103,5 @@ fn with_a_mask_a_line_is_bad_if_its_fields_may_have_moved() {
     assert_eq!(bad_lines(TEXT, &plain, 0, "a,b,c\na\na,b\n"), [0; 0], "nothing comes before the masked column");
     assert_eq!(bad_lines(TEXT, &takes_rest, 2, "a,b,c,c\n"), [0; 0], "the rest is masked");
     assert_eq!(bad_lines(TEXT, &plain, 2, "a,b,c\u{2}d\na,b,c\u{2}c\u{2}d\n"), [2]);
+    assert_eq!(bad_lines(TEXT, &plain, 2, "a,b,c\u{2}x\u{3}y\na,b,c\u{2}x\u{3}x\u{3}y\n"), [2], "in an inner struct");
 }

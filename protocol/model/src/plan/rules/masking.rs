@@ -11,9 +11,9 @@ use crate::plan::{Origin, Plan, PlanSource};
 use crate::problem::Problem;
 use crate::round::split_label;
 use crate::shown;
-use crate::source::SourceFormat;
+use crate::source::{RecordFormat, SourceFormat};
 use crate::text::sql::{KEYED_HASH, quote_identifier, quote_text};
-use crate::types::is_same_name;
+use crate::types::{DataType, is_same_name};
 
 /// The part of a plan that keeps values secret.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -151,10 +151,14 @@ impl PlanSource {
     /// Whether some of its files are lines that are split into columns, so that a wrong separator moves a value to another one.
     #[must_use]
     pub fn can_shift_values(&self) -> bool {
-        use SourceFormat::{Lines, OpenCsv, Plain, SequenceFile, Text};
+        use SourceFormat::{Lines, OpenCsv, Plain, RcFile, SequenceFile, Text};
         let mut formats = self.other_formats.iter().map(|other| &other.format).chain([&self.format]);
         formats.any(|format| match format.base() {
             Plain(plain) => plain.csv.as_ref().is_some_and(|dialect| dialect.pads_short_rows),
+            // Each column has a cell of its own, but separators divide the fields of a struct.
+            RcFile(RecordFormat::Text(_)) => {
+                self.columns.iter().any(|one| matches!(one.data_type, DataType::Struct(_)))
+            }
             other => matches!(other, Text(_) | OpenCsv(_) | Lines(_) | SequenceFile(_)),
         })
     }
