@@ -30,8 +30,9 @@ fn read_nested(path: &Path, lookup: Lookup<'_>, into: &mut Properties, depth: us
         return Ok(false);
     }
     let options = ParsingOptions { allow_dtd: true, ..ParsingOptions::default() };
+    // The parser's own message can quote a part of a password.
     let document = Document::parse_with_options(text.trim_start(), options)
-        .map_err(|error| format!("{shown} is not valid XML: {error}"))?;
+        .map_err(|error| format!("{shown} is not valid XML at line {}; `xmllint` shows why", error.pos().row))?;
     let mut pending = vec![document.root_element()];
     while let Some(node) = pending.pop() {
         match node.tag_name().name() {

@@ -34,6 +34,7 @@ fn lookup(reference: &Reference) -> Result<String, String> {
         ),
         "/conf/krb5.conf" => "[libdefaults]".to_owned(),
         "/circle/core-site.xml" => site(&[], r#"<xi:include href="core-site.xml"/>"#),
+        "/entity/core-site.xml" => site(&[("password", "a&hunter2;")], ""),
         "/cut/core-site.xml" => "<configuration><property>".to_owned(),
         _ => String::new(),
     })
@@ -83,6 +84,15 @@ fn unusable_files_and_contradicting_sections_are_refused_with_the_reason() {
         let lake = "l: {kind: iceberg, catalogFile: /c, warehouse: 'hdfs://nn/lake'}";
         let said = parsed(&format!("h: {{kind: hive-files, warehouse: 'hdfs://nn/w', hadoop: {{{section}}}}}, {lake}"));
         assert!(said.as_ref().is_err_and(|said| said.contains(reason)), "{section}: {:?}", said.err());
+    }
+}
+
+#[test]
+fn no_error_quotes_a_password() {
+    for section in ["confDir: /entity", "properties: {password: [hunter2]}", "properties: 'password=hunter2'"] {
+        let said =
+            parsed(&format!("h: {{kind: hive-files, warehouse: 'hdfs://nn/w', hadoop: {{{section}}}}}")).unwrap_err();
+        assert!(!said.contains("hunter2"), "{said}");
     }
 }
 
