@@ -2,8 +2,9 @@
 //! the table that it writes.
 //!
 //! Each commit records its masks in the table, so that a load from any ledger finds them. After migration A has redacted `email`, the
-//! table has `skein.masked.A.email = [{"field":[],"with":"Redact"}]`, and a new load must redact, drop or lift that column.
+//! table has `skein.masked.A.email = [{"id":2,"field":[],"with":"Redact"}]`, and any other load must redact, drop or lift that column.
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,15 +14,15 @@ use serde::{Deserialize, Serialize};
 use skein_decisions::ownership::loads;
 use skein_decisions::round::drift::purge;
 use skein_expr::resolver;
+use skein_ledger::State;
 use skein_ledger::protection::Concealment;
-use skein_ledger::{Migration, State};
 use skein_model::data_plane::{Class, Failure, InspectRequest};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::inspection::Inspection;
-use skein_model::plan::{Origin, Plan, PlanKind, Refusal, TargetColumn};
+use skein_model::plan::{Origin, Plan, PlanKind, Refusal, TargetColumn, loaded_from};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::round::{Ownership, PartitionScope, TargetHead};
+use skein_model::round::{LocationKey, Ownership, PartitionScope, TargetHead};
 use skein_model::source::DescribedBy;
 use skein_model::text::sql::quote_identifier;
 use skein_model::types::is_same_name;
@@ -115,23 +116,24 @@ async fn inspect(
 
 /// The problem of a first copy or a round that would load clear values into a column that the table masks.
 ///
-/// The ledger knows the masks of the team's approved tables as soon as they are approved, and also those of tables without a record.
+/// The ledger knows the masks of its own tables before their commits record them.
 pub async fn missing_in_load(core: &Core, policy: &Policy, plan: &Plan) -> Result<Option<Problem>, DocumentError> {
-    for (other, hash) in core.ledger.read(|state| masking_policies(core, state, policy, plan)) {
+    for (other, hash) in core.ledger.read(|state| masking_policies(core, state, plan)) {
         let approved = super::drift::plan_in_force(core, hash).await?;
         let origin = format!("policy {}", other.metadata.name);
-        if let Some(problem) = refusal(table_masks(&other, &approved), &origin, policy, plan) {
+        if let Some(problem) = refusal(&table_masks(&other, &approved), &origin, policy, plan) {
             return Ok(Some(problem));
         }
     }
-    Ok(missing_by_record(policy, plan, plan.found_head()))
+    let head = plan.found_head().or(plan.base());
+    Ok(core.ledger.read(|state| missing_by_record(state, policy, plan, head)))
 }
 
 /// The same for the commit on `head`, because another load can record a mask while a plan waits for its approval or runs.
 #[must_use]
 pub fn missing_in_commit(core: &Core, plan: &Plan, head: Option<&TargetHead>) -> Option<Problem> {
     let policy = policy_of_rows(core, plan).filter(|_| !plan.source.files.is_empty())?;
-    missing_by_record(&policy, plan, head)
+    core.ledger.read(|state| missing_by_record(state, &policy, plan, head))
 }
 
 /// The policy under which `plan` copies rows of its source. Other plans, such as rollbacks, bring no new values.
@@ -142,31 +144,51 @@ fn policy_of_rows(core: &Core, plan: &Plan) -> Option<Arc<Policy>> {
     core.ledger.read(|state| core.parsed_version(state.version_of(state.migration(plan.migration)?)?))
 }
 
-/// The record does not say which load came first, so each follows the masks of all others. Only the table's creator is exempt.
-fn missing_by_record(policy: &Policy, plan: &Plan, head: Option<&TargetHead>) -> Option<Problem> {
-    let no_record = Ownership::default();
-    let table = head.map(|head| &head.ownership).filter(|table| table.creator() != Some(plan.migration));
-    let table = table.unwrap_or(&no_record);
+/// The record does not say which load came first, so each follows the masks of all others.
+fn missing_by_record(state: &State, policy: &Policy, plan: &Plan, head: Option<&TargetHead>) -> Option<Problem> {
+    let table = &head?.ownership;
     let mut others = loads::writers(table, plan.found_files()).into_iter().filter(|id| *id != plan.migration);
     others.find_map(|id| {
-        let mut problem = refusal(recorded_masks(table, id), "another load", policy, plan)?;
-        // Two loads that change to the same weaker mask would otherwise wait for each other.
+        let recorded = recorded_masks(table, id);
+        if recorded.is_empty() {
+            return refusal(&masks_of_source(state, table, id, plan), "another load", policy, plan);
+        }
+        let mut problem = refusal(&recorded, "another load", policy, plan)?;
+        // Two loads that change to the same weaker mask, or to a new key, would otherwise wait for each other.
         problem.next += &format!(". To change the mask of all loads, first unset the table's {}*", property_prefix(id));
         Some(problem)
     })
 }
 
-/// Refuses a load that neither has nor lifts one of the masks that `origin` has `required`.
-fn refusal(mut required: TableMasks, origin: &str, policy: &Policy, plan: &Plan) -> Option<Problem> {
-    let mut lifting = policy.spec.masks_of(&plan.source.dataset);
-    lifting.retain(MaskColumn::is_lifted);
-    for (name, masks) in &mut required {
-        let lifted = column_named(plan, name).map(|column| masks_of(&lifting, column)).unwrap_or_default();
-        masks.retain(|mask| !lifted.iter().any(|one| mask.field.starts_with(&one.field)));
+/// Release 0.6 recorded the source of the load `id`, but not its masks. The masks that protect that source stand in for them.
+fn masks_of_source(state: &State, table: &Ownership, id: MigrationId, plan: &Plan) -> TableMasks {
+    let (_, locations) =
+        loaded_from::split(table.properties.get(&loaded_from::property(id)).map_or("", String::as_str));
+    let locations: Vec<LocationKey> = locations.into_iter().map(LocationKey::of).collect();
+    let loader = state.migration(id).map(|load| &load.policy);
+    let mut masks = TableMasks::new();
+    for protection in state.protections().all() {
+        let is_source = locations.iter().any(|key| protection.source.location.as_deref() == Some(key.borrow()));
+        if !is_source || loader.is_some_and(|loader| *loader != protection.policy) {
+            continue;
+        }
+        let hidden = protection.columns.iter().flat_map(|columns| &columns.hidden);
+        for hidden in hidden.filter(|hidden| hidden.is_masked()) {
+            for column in &plan.target.columns {
+                if let Some(mask) = ColumnMask::of(&hidden.path, &column.name, hidden.with) {
+                    masks.entry(column.name.clone()).or_default().push(mask);
+                }
+            }
+        }
     }
-    let name = clear_column(&required, policy, plan)?;
+    masks
+}
+
+/// Refuses a load that neither has nor lifts one of the masks that `origin` has `required`.
+fn refusal(required: &TableMasks, origin: &str, policy: &Policy, plan: &Plan) -> Option<Problem> {
+    let name = clear_column(required, policy, plan)?;
     let why = format!(
-        "{origin} masks it in {}, and this load would write clear values, or mask less of them",
+        "{origin} masks it in {}, and this load would write clear values, mask less of them, or hash them with another key",
         plan.target.name
     );
     let next = "add the same mask to this policy, or one `with: none` to publish the values in clear. If the source's values are \
@@ -183,19 +205,27 @@ pub fn record(core: &Core, plan: &Plan, table: &Ownership) -> BTreeMap<String, S
 
 /// Each column has its own property, because catalogs limit the length of a value. A mask that has ended leaves an empty list.
 fn changed_properties(policy: &Policy, plan: &Plan, table: &Ownership) -> BTreeMap<String, String> {
-    let mut masks = table_masks(policy, plan);
-    // A rule with `ifMissing: skip` can name a column or a field that this source lacks.
-    masks.retain(|name, _| column_named(plan, name).is_some_and(|one| matches!(one.origin, Origin::Computed { .. })));
+    let mut masks = applied_masks(policy, plan);
     for column in recorded_masks(table, plan.migration).into_keys() {
         masks.entry(column).or_default();
     }
     let mut properties = BTreeMap::new();
     for (column, masks) in masks {
-        let value = serde_json::to_string(&masks).expect("a mask always has a JSON form");
-        properties.insert(property_prefix(plan.migration) + &column, value);
+        properties.insert(property_prefix(plan.migration) + &column, property_value(&masks));
     }
     properties.retain(|name, value| table.properties.get(name) != Some(&*value));
     properties
+}
+
+/// The masks that the plan's rows have. A rule with `ifMissing: skip` can name a column or a field that this source lacks.
+fn applied_masks(policy: &Policy, plan: &Plan) -> TableMasks {
+    let mut masks = table_masks(policy, plan);
+    masks.retain(|name, _| column_named(plan, name).is_some_and(|one| matches!(one.origin, Origin::Computed { .. })));
+    masks
+}
+
+fn property_value(masks: &[ColumnMask]) -> String {
+    serde_json::to_string(masks).expect("a mask always has a JSON form")
 }
 
 fn property_prefix(migration: MigrationId) -> String {
@@ -205,7 +235,7 @@ fn property_prefix(migration: MigrationId) -> String {
 /// A value that cannot be read, perhaps of a later release, counts as the strongest mask.
 fn recorded_masks(table: &Ownership, migration: MigrationId) -> TableMasks {
     let prefix = property_prefix(migration);
-    let strongest = || vec![ColumnMask { field: Vec::new(), with: Concealment::Redact }];
+    let strongest = || vec![ColumnMask { id: None, field: Vec::new(), with: Concealment::Redact, key: None }];
     let mut masks = TableMasks::new();
     for (name, value) in &table.properties {
         if let Some(column) = name.strip_prefix(&prefix) {
@@ -233,46 +263,54 @@ pub(super) fn refusal_of(plan: &Plan, problem: Problem) -> Refusal {
     }
 }
 
-/// The problem of a table with the masks of `rules`, in which another policy's rows lack one of them. A table gets its own masks
-/// before it asks this, so two policies never wait for each other.
-pub async fn missing_in_guests(
+/// The problem of a `table` with the masks of `rules`, in which the rows of another load lack one of them. A load gets its own masks
+/// before it asks this, so two never wait for each other.
+pub async fn missing_in_others(
     core: &Core,
-    migration: &Migration,
     policy: &Policy,
     rules: &Plan,
+    table: &Ownership,
 ) -> Result<Option<Problem>, DocumentError> {
-    let uuid = migration.first_intent().map(|intent| intent.table.uuid);
-    for id in core.ledger.read(|state| state.guests_of(migration)) {
-        let guest = core.ledger.read(|state| {
-            // No command of Skein can mask the rows of a retired source, so nothing should wait for that.
-            let guest = state.migration(id).filter(|one| one.is_published() && !one.has_retired_source())?;
-            Some((core.parsed_policy(state.record_of(guest)?)?, guest.first_plan()?.hash))
+    for id in loads::writers(table, &[]).into_iter().filter(|id| *id != rules.migration) {
+        // The ledger also knows whether one of its own loads lacks a column, or lifts the mask.
+        let known = core.ledger.read(|state| {
+            let load = state.migration(id).filter(|one| one.is_published())?;
+            Some((core.parsed_policy(state.record_of(load)?)?, load.first_plan()?.hash))
         });
-        let Some((loader, hash)) = guest else { continue };
-        let load = super::drift::plan_in_force(core, hash).await?;
-        if load.found_head().map(|head| head.uuid) == uuid
-            && let Some(column) = clear_column(&table_masks(policy, rules), &loader, &load)
-        {
-            return Ok(Some(purge::unmasked_load(&rules.target.name, &load.policy, column)));
+        let known = match known {
+            Some((loader, hash)) => Some((loader, super::drift::plan_in_force(core, hash).await?)),
+            None => None,
+        };
+        let recorded = recorded_masks(table, id);
+        for (column, masks) in applied_masks(policy, rules) {
+            if recorded.get(&column).is_some_and(|theirs| masks.iter().all(|mask| mask.is_among(theirs))) {
+                continue;
+            }
+            let statement = format!("{}{column} to `{}`", property_prefix(id), property_value(&masks));
+            let required = TableMasks::from([(column.clone(), masks)]);
+            let loader = match &known {
+                Some((loader, load)) if clear_column(&required, loader, load).is_none() => continue,
+                Some((_, load)) => format!("policy {}", load.policy),
+                None => format!("migration {id} of another ledger"),
+            };
+            return Ok(Some(purge::unmasked_load(&rules.target.name, &loader, &column, &statement)));
         }
     }
     Ok(None)
 }
 
-/// The team's other policies that have published approved rows with masks in the plan's target before this load, each with its
-/// first plan.
-fn masking_policies(core: &Core, state: &State, policy: &Policy, plan: &Plan) -> Vec<(Arc<Policy>, Hash256)> {
+/// The other policies that have published rows with masks in the plan's target before this load, each with its first plan.
+fn masking_policies(core: &Core, state: &State, plan: &Plan) -> Vec<(Arc<Policy>, Hash256)> {
     let mut found = Vec::new();
     let uuid = plan.found_head().map(|head| head.uuid);
     let loaded_at = state.migration(plan.migration).and_then(|load| load.committed_at).unwrap_or(u64::MAX);
     // A new policy is the way to take over a table whose documents are lost.
     let readable = state.named(&plan.target.name).filter(|one| !state.lacks_essential_documents(one));
-    for migration in readable.filter(|one| one.policy != plan.policy && one.is_published() && state.protects(one)) {
+    for migration in readable.filter(|one| one.policy != plan.policy && one.is_published()) {
         if let Some(intent) = migration.first_intent()
             && Some(intent.table.uuid) == uuid
             && migration.committed_at.is_none_or(|at| at <= loaded_at)
             && let Some(other) = state.record_of(migration).and_then(|record| core.parsed_policy(record))
-            && other.metadata.owner == policy.metadata.owner
             && !other.spec.schema_of(&migration.dataset).mask.is_empty()
         {
             found.push((other, intent.plan));
@@ -285,17 +323,34 @@ fn column_named<'a>(plan: &'a Plan, name: &str) -> Option<&'a TargetColumn> {
     plan.target.columns.iter().find(|column| is_same_name(&column.name, name))
 }
 
-fn clear_column<'a>(masks: &TableMasks, policy: &Policy, plan: &'a Plan) -> Option<&'a str> {
+/// The first column in which `plan` neither has nor lifts one of the `required` masks.
+fn clear_column<'a>(required: &TableMasks, policy: &Policy, plan: &'a Plan) -> Option<&'a str> {
+    if required.is_empty() {
+        return None;
+    }
+    let is_creator = plan.found_head().is_none();
     let rules = policy.spec.schema_of(&plan.source.dataset);
-    for (name, required) in masks.iter().filter(|(_, required)| !required.is_empty()) {
-        let Some(column) = column_named(plan, name) else { continue };
+    let mut lifting = policy.spec.masks_of(&plan.source.dataset);
+    lifting.retain(MaskColumn::is_lifted);
+    for (column, ids) in plan.target.columns.iter().zip(plan.target.field_ids()) {
+        let mut wanted: Vec<&ColumnMask> = Vec::new();
+        for (name, masks) in required {
+            // The owners of an existing table may have renamed the column.
+            wanted.extend(
+                masks.iter().filter(|mask| is_same_name(name, &column.name) || !is_creator && mask.id == Some(ids.id)),
+            );
+        }
+        let own = masks_of(&rules.mask, plan, column);
+        wanted.retain(|mask| !masks_of(&lifting, plan, column).iter().any(|lifted| lifted.reaches(mask)));
+        if is_creator {
+            // Later loads may hide more than the table's creator. That does not change its own mask, unless they have a key.
+            wanted.retain(|mask| mask.key.is_some() || !own.iter().any(|one| one.reaches(mask)));
+        }
         let is_harmless = match &column.origin {
-            Origin::Source { .. } => false,
+            Origin::Source { .. } => wanted.is_empty(),
             Origin::Computed { replaces, .. } => {
-                let is_stated_as_masked =
-                    replaces.as_ref().is_some_and(|name| is_computed_as_itself(policy, plan, name));
-                let own = masks_of(&rules.mask, column);
-                is_stated_as_masked || required.iter().all(|wanted| own.iter().any(|mask| mask.covers(wanted)))
+                wanted.iter().all(|mask| mask.is_among(&own))
+                    || replaces.as_ref().is_some_and(|name| is_computed_as_itself(policy, plan, name))
             }
             Origin::Constant { .. } | Origin::Table => true,
         };
@@ -319,37 +374,55 @@ type TableMasks = BTreeMap<String, Vec<ColumnMask>>;
 /// A mask of a column, or of one of its fields. Tables store its JSON form.
 #[derive(Serialize, Deserialize)]
 struct ColumnMask {
+    /// The column's field id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<i32>,
     /// The path below the column, in lower case. The column itself may have another name in each policy.
     field: Vec<String>,
     with: Concealment,
+    /// The fingerprint of a keyed hash's key. Under another key, equal values would no longer join.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
 }
 
 impl ColumnMask {
-    /// Whether it hides all that `other` hides.
-    fn covers(&self, other: &Self) -> bool {
-        self.with.covers(other.with) && other.field.starts_with(&self.field)
+    /// The mask of `path`, if that is the `column` or one of its fields.
+    fn of(path: &str, column: &str, with: Concealment) -> Option<Self> {
+        let field = path.split('.').skip(column.split('.').count()).map(str::to_lowercase);
+        is_part_of(path, column).then(|| Self { id: None, field: field.collect(), with, key: None })
+    }
+
+    /// Whether it applies to all values that `other` applies to.
+    fn reaches(&self, other: &Self) -> bool {
+        other.field.starts_with(&self.field)
+    }
+
+    /// Whether one of `masks` hides all that it hides, and has no other key.
+    fn is_among(&self, masks: &[Self]) -> bool {
+        masks.iter().any(|mask| {
+            let has_other_key = mask.key.is_some() && self.key.is_some() && mask.key != self.key;
+            mask.reaches(self) && mask.with.covers(self.with) && !has_other_key
+        })
     }
 }
 
 fn table_masks(policy: &Policy, plan: &Plan) -> TableMasks {
     let rules = policy.spec.schema_of(&plan.source.dataset);
     let mut all = TableMasks::new();
-    for column in &plan.target.columns {
-        let masks = masks_of(&rules.mask, column);
-        if !masks.is_empty() {
-            all.insert(column.name.clone(), masks);
+    for (column, ids) in plan.target.columns.iter().zip(plan.target.field_ids()) {
+        for mask in masks_of(&rules.mask, plan, column) {
+            all.entry(column.name.clone()).or_default().push(ColumnMask { id: Some(ids.id), ..mask });
         }
     }
     all
 }
 
-fn masks_of(rules: &[MaskColumn], column: &TargetColumn) -> Vec<ColumnMask> {
-    let name = name_in_rules(column);
+fn masks_of(rules: &[MaskColumn], plan: &Plan, column: &TargetColumn) -> Vec<ColumnMask> {
     let mut masks = Vec::new();
     for rule in rules {
-        if is_part_of(&rule.column, name) {
-            let field = rule.column.split('.').skip(name.split('.').count()).map(str::to_lowercase).collect();
-            masks.push(ColumnMask { field, with: Concealment::of(rule) });
+        if let Some(mask) = ColumnMask::of(&rule.column, name_in_rules(column), Concealment::of(rule)) {
+            let key = rule.key.as_ref().and_then(|name| plan.masking.keys.get(name)).cloned();
+            masks.push(ColumnMask { key, ..mask });
         }
     }
     masks
@@ -367,6 +440,31 @@ mod tests {
 
     const REDACTED: &str = "  schema: { mask: [{ column: c, with: redact }] }\n";
 
+    fn as_guest(mut plan: Plan) -> Plan {
+        let base = TargetHead::default();
+        plan.change = Some(Box::new(PlannedChange { mode: ChangeMode::Append, base, files: Vec::new(), table: None }));
+        plan
+    }
+
+    #[test]
+    fn a_mask_follows_a_column_that_the_owners_have_renamed() {
+        let mut load = as_guest(ready(""));
+        load.target.columns[2].name = "renamed".to_owned();
+        assert_eq!(
+            clear_column(&table_masks(&policy(REDACTED), &ready(REDACTED)), &policy(""), &load),
+            Some("renamed")
+        );
+    }
+
+    #[test]
+    fn the_creator_must_mask_what_a_later_load_masks_but_may_keep_its_own_mask() {
+        let required = table_masks(&policy(REDACTED), &ready(REDACTED));
+        let found = |spec: &str| clear_column(&required, &policy(spec), &ready(spec)).map(str::to_owned);
+        assert_eq!(found("").as_deref(), Some("c"));
+        assert_eq!(found(&REDACTED.replace("redact", "hash")), None);
+        assert_eq!(found(&REDACTED.replace("redact", "none")), None);
+    }
+
     #[test]
     fn a_load_must_mask_the_columns_that_its_table_masks() {
         const MASK: &str = "mask: [{ column: c, with: hash }]";
@@ -378,7 +476,7 @@ mod tests {
             ("compute: [{ name: c, sql: lower(c) }]", Some("c")),
             ("", Some("c")),
         ] {
-            let load = ready(&spec(rules));
+            let load = as_guest(ready(&spec(rules)));
             let found =
                 clear_column(&table_masks(&policy(&spec(MASK)), &ready(&spec(MASK))), &policy(&spec(rules)), &load);
             assert_eq!(found, expected, "{rules}");
@@ -411,11 +509,12 @@ mod tests {
         ] {
             let (other, approved) = with_mask(of_table);
             let (own, load) = with_mask(of_load);
+            let load = as_guest(*load);
             let recorded = Ownership {
                 properties: changed_properties(&other, &approved, &Ownership::default()),
                 ..Ownership::default()
             };
-            let refused = refusal(recorded_masks(&recorded, approved.migration), "a load", &own, &load);
+            let refused = refusal(&recorded_masks(&recorded, approved.migration), "a load", &own, &load);
             let expected = expected.map(|name| format!("column {name}"));
             assert_eq!(refused.map(|problem| problem.what), expected, "{of_load} into {of_table}");
         }
@@ -433,7 +532,7 @@ mod tests {
 
         table.properties = changed(REDACTED, &table);
         let name = format!("skein.masked.{}.c", ready("").migration);
-        assert_eq!(table.properties, [(name.clone(), r#"[{"field":[],"with":"Redact"}]"#.to_owned())].into());
+        assert_eq!(table.properties, [(name.clone(), r#"[{"id":3,"field":[],"with":"Redact"}]"#.to_owned())].into());
         assert!(changed(REDACTED, &table).is_empty());
         assert_eq!(changed("", &table), [(name, "[]".to_owned())].into());
     }
@@ -458,7 +557,7 @@ mod tests {
                 base.ownership.properties.insert(property_prefix(other) + "c", record.to_owned());
                 let mut load = ready(spec);
                 load.change = Some(Box::new(PlannedChange { mode, base, files: Vec::new(), table: None }));
-                let refused = missing_by_record(&policy(spec), &load, load.found_head());
+                let refused = missing_by_record(&State::default(), &policy(spec), &load, load.found_head());
                 assert_eq!(refused.is_some(), is_refused, "{property} = {value}, {record}, {spec}");
             }
         }

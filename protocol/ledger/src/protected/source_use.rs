@@ -85,7 +85,9 @@ impl HiddenColumn {
         all
     }
 
-    pub(crate) fn is_masked(&self) -> bool {
+    /// Whether the table has it, and it is not only dropped.
+    #[must_use]
+    pub fn is_masked(&self) -> bool {
         self.is_present && self.with != Concealment::Dropped
     }
 }

@@ -26,17 +26,40 @@ fn each_table_keeps_its_rules() {
     assert!(said.contains("1 of 1 table equal"), "{said}");
 }
 
+/// Returns the lock of the folder, which other tests and other runs use too.
+fn unpack() -> File {
+    let lock = File::create(format!("{FOLDER}.lock")).expect("it can be created");
+    lock.lock().expect("it can be locked");
+    if Path::new(FOLDER).exists() {
+        std::fs::remove_dir_all(FOLDER).expect("it can be removed");
+    }
+    let packed = File::open(super::file("e04003f0", "copies.tar.zst")).expect("it is in the repository");
+    tar::Archive::new(zstd::Decoder::new(packed).expect("it is an archive"))
+        .unpack("/tmp")
+        .expect("it can be unpacked");
+    lock
+}
+
+#[test]
+fn a_table_that_was_masked_without_a_record_refuses_clear_values() {
+    let _lock = unpack();
+    screen(r"mkdir more; printf 'id,email\n3,cy@more.org\n' > more/1.csv", 0);
+    let load = |rules: &str, code| {
+        let policy = format!("{{ target: {{ name: s.masked, ifExists: append }}, {rules} }}");
+        screen(&format!("skein copy more one --policy - <<<'{policy}'"), code)
+    };
+    let said = load("", 3);
+    assert!(said.contains("another load masks it"), "{said}");
+    load("schema: { mask: [{ column: email, with: redact }] }", 0);
+
+    let unmasked = "skein copy wh/s.db/second one --policy - <<<'target: { name: s.first, ifExists: append }'";
+    screen(unmasked, 0);
+    std::fs::remove_dir_all(FOLDER).unwrap();
+}
+
 #[test]
 fn the_rules_of_earlier_copies_are_imported_into_their_ledger() {
-    // Another run of the tests may use the same folder.
-    let lock = File::create(format!("{FOLDER}.lock")).unwrap();
-    lock.lock().unwrap();
-    if Path::new(FOLDER).exists() {
-        std::fs::remove_dir_all(FOLDER).unwrap();
-    }
-    let packed = File::open(super::file("e04003f0", "copies.tar.zst")).unwrap();
-    tar::Archive::new(zstd::Decoder::new(packed).unwrap()).unpack("/tmp").unwrap();
-
+    let _lock = unpack();
     screen("skein copy wh one --include s.masked --policy mask.yaml --dry-run", 0);
     screen("skein sync s.first --wait --ledger one", 0);
     each_table_keeps_its_rules();

@@ -112,7 +112,7 @@ pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
         let node = OwnNode::temporary(&connections, &ledger.trial_arguments(&connections)?)?;
         return dry_run(&node.client, &arguments.source, &policy, &published);
     }
-    ledger.collect_earlier_masks(&source, &plain)?;
+    ledger.collect_earlier_masks(&source, &policy, &plain)?;
     ledger.refresh_masks(&plain)?;
     let (ledger, lock) = job.enter(&ledgers, ledger)?;
     match job.record_in(&ledgers, &ledger, lock) {

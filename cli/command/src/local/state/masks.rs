@@ -12,6 +12,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 use skein_model::connection::is_object;
+use skein_policy::Policy;
 
 use super::import::OldFiles;
 use super::sharing::are_nested;
@@ -126,15 +127,24 @@ impl LedgerFolder {
         Ok(())
     }
 
-    /// Has the neighbours from releases up to 0.6 write their masks, if `source` may have the same files.
-    pub(in crate::local) fn collect_earlier_masks(&self, source: &str, connections: &Value) -> Result<()> {
+    /// Has the neighbours from releases up to 0.6 write their masks, if `source` may have the same files, or `policy` may load their
+    /// tables.
+    pub(in crate::local) fn collect_earlier_masks(
+        &self,
+        source: &str,
+        policy: &Policy,
+        connections: &Value,
+    ) -> Result<()> {
         let reads_folder = |connections: &Value| connections["legacy"]["kind"] == "hive-files";
         for other in self.neighbours(connections)? {
             if other.masks().exists() || other.is_taken_over()? || OldFiles::read(&other.path)?.rule_out_masks() {
                 continue;
             }
             let are_folders = reads_folder(connections) && reads_folder(&other.connections()?);
-            if !are_folders || other.summary()?.sources.iter().any(|earlier| are_nested(earlier, source)) {
+            if policy.spec.target.if_exists.is_some()
+                || !are_folders
+                || other.summary()?.sources.iter().any(|earlier| are_nested(earlier, source))
+            {
                 let _lock = other.lock()?;
                 other.resume(connections).and_then(OwnNode::stop).with_context(|| {
                     format!("the earlier copy in {} must be repeated once, to record its masks", other.path.display())

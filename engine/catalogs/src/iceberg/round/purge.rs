@@ -51,10 +51,14 @@ pub fn purge(
         let is_created = metadata.properties().get(SKEIN_MIGRATION) == Some(&request.migration.to_string());
         let was_written = is_created || request.has_written;
         remains.is_gc_disabled = was_written && is_gc_disabled(metadata) && !request.is_adopted;
+        let earlier_runs = metadata.snapshots().filter(|snapshot| is_of_earlier_run(request, snapshot));
+        let sequences: BTreeSet<i64> = earlier_runs.map(|snapshot| snapshot.sequence_number()).collect();
+        // Other writers' snapshots between a load and its rollback list its files too.
+        let between = sequences.first().zip(sequences.last()).map_or(0..0, |(first, last)| first + 1..*last);
         for snapshot in metadata.snapshots() {
             let is_own = summary(snapshot, SKEIN_MIGRATION).is_some();
             let is_current = Some(snapshot.snapshot_id()) == metadata.current_snapshot_id();
-            if is_clear(request, snapshot, is_current) {
+            if is_clear(request, snapshot, is_current) || between.contains(&snapshot.sequence_number()) {
                 remains.snapshots.push(ClearSnapshot { id: snapshot.snapshot_id(), is_own });
             } else if summary(snapshot, SKEIN_MIGRATION) == Some(&request.migration.to_string()) {
                 references.add_snapshot(files, metadata, snapshot)?;
@@ -119,10 +123,13 @@ fn summary<'a>(snapshot: &'a Snapshot, name: &str) -> Option<&'a String> {
 
 /// The current snapshot may be from before the mask only because the mask changed no row, as in an empty table of rejects.
 fn is_clear(request: &PurgeRequest, snapshot: &Snapshot, is_current: bool) -> bool {
+    is_of_earlier_run(request, snapshot) && !is_current || request.clear_sequences.contains(&snapshot.sequence_number())
+}
+
+fn is_of_earlier_run(request: &PurgeRequest, snapshot: &Snapshot) -> bool {
     let run = summary(snapshot, "skein.run").and_then(|run| run.parse::<u32>().ok());
-    let is_earlier_run = summary(snapshot, SKEIN_MIGRATION) == Some(&request.migration.to_string())
-        && run.is_some_and(|run| run < request.masked_from.0);
-    is_earlier_run && !is_current || request.clear_sequences.contains(&snapshot.sequence_number())
+    summary(snapshot, SKEIN_MIGRATION) == Some(&request.migration.to_string())
+        && run.is_some_and(|run| run < request.masked_from.0)
 }
 
 fn is_before_mask(request: &PurgeRequest, location: &str) -> bool {

@@ -59,8 +59,11 @@ impl Worker {
         for request in requests {
             problem = problem.or(self.purge(request).await?);
         }
-        if problem.is_none() && migration.masking_round().is_some() {
-            problem = masks::missing_in_guests(core, migration, &policy, &rules).await?;
+        if problem.is_none()
+            && migration.masking_round().is_some()
+            && let Some(head) = published.head(core).await?
+        {
+            problem = masks::missing_in_others(core, &policy, &rules, &head.ownership).await?;
         }
         Ok(problem.map_or_else(|| self.task_ended(TaskEnd::Masked), |problem| self.paused(problem)))
     }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use skein_ledger::Migration;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_model::data_plane::{ClearRemains, PurgeRequest};
-use skein_model::ids::{MigrationId, PolicyName, Run, TableName};
+use skein_model::ids::{MigrationId, Run, TableName};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{HANDOVER_TAG, Output, TagRequest};
@@ -70,14 +70,18 @@ pub fn surviving_rejects(table: &TableName) -> Problem {
     )
 }
 
-/// The problem of a table in which the policy `loader` has published clear values of a masked column.
+/// The problem of a table in which `loader` may have published clear values of a masked column. A person can deny that by the
+/// `statement`, which is a property with its value.
 #[must_use]
-pub fn unmasked_load(table: &TableName, loader: &PolicyName, column: &str) -> Problem {
+pub fn unmasked_load(table: &TableName, loader: &str, column: &str, statement: &str) -> Problem {
     Problem::new(
         Code::ClearValuesRemain,
         format!("{table} has clear values from before its mask"),
-        format!("policy {loader} has loaded rows into it without the mask of column {column}"),
-        format!("add the mask to policy {loader}, wait until its rows have it, then run `skein resume TABLE`"),
+        format!("{loader} has loaded rows into it without the mask of column {column}"),
+        format!(
+            "add the mask to {loader}, wait until its rows have it, then run `skein resume TABLE`. If those rows have no clear \
+             values there, set the table's property {statement} instead"
+        ),
     )
 }
 
@@ -144,8 +148,8 @@ pub fn problem(request: &PurgeRequest, remains: &ClearRemains) -> Option<Problem
         let why = format!("this table, or another table in its folder, still lists {}", some(&remains.listed_files));
         (
             why,
-            "if they are from another load of this table, add the mask to its policy; otherwise drop the branch or table that lists \
-             them, and expire its snapshots",
+            "expire the table's earlier snapshots (in Spark: system.expire_snapshots). If a branch or another table lists the \
+             files, drop that first",
         )
     } else if !orphan_files.is_empty() {
         let why = format!("another writer has left files that no snapshot lists: {}", some(orphan_files));

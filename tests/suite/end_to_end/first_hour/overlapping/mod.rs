@@ -1,6 +1,7 @@
 //! `skein copy` of sources that contain each other, into one target.
 
 mod hints;
+mod masked_loads;
 
 use skein_tests::{World, policy};
 
