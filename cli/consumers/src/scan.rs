@@ -432,7 +432,7 @@ fn check_assumed_modes(source: &Source<'_>, reading: &mut Reading<'_>) {
         for found in &mut unit.rewrite.uses {
             match (found.assumed_mode, mode) {
                 (Some(_), None) => {
-                    let question = Question::of_mode(&source.stated);
+                    let question = Question::of_mode(source.stated);
                     found.object(question.note());
                     unit.question = Some(question);
                 }
