@@ -232,7 +232,7 @@ mod tests {
 
         let second = version(&mut scenario, &["b", "c"])[0];
         assert_eq!(scenario.migration(second).merged, [TableName::new("d", "b"), TableName::new("d", "c")]);
-        assert_eq!(version(&mut scenario, &["b", "c"])[0], second);
+        assert_eq!(scenario.migration(second).phase, Phase::RolledBack);
         scenario.request(second, Request::Retry);
         assert_eq!(scenario.migration(second).phase, Phase::Queued);
     }
