@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A real Gitea for as long as standard input is open, and a front that speaks the pull request APIs of GitHub and GitLab.
 
-  gitea.py DIR | --install      (needs micromamba)
+  gitea.py DIR | --install      (needs micromamba; --install prints the program's path)
 
 The front is a stand-in, written from those forges' documents. It passes git's own requests on unchanged.
 """
@@ -178,6 +178,6 @@ ENABLED = false
 
 if __name__ == "__main__":
     if sys.argv[1] == "--install":
-        program()
+        print(program())
     else:
         main(Path(sys.argv[1]))

@@ -179,7 +179,87 @@ pub(crate) fn man_pages(folder: &Path) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser;
+    use clap::error::ErrorKind;
+
     use super::*;
+
+    /// The words of the first command in a line of shell, without their quotes.
+    fn shell_words(line: &str) -> Vec<String> {
+        let mut words = Vec::new();
+        let mut word: Option<String> = None;
+        let mut quote = None;
+        for character in line.chars() {
+            match (quote, character) {
+                (None, '"' | '\'') => {
+                    quote = Some(character);
+                    word.get_or_insert_default();
+                }
+                (Some(opening), _) if character == opening => quote = None,
+                (None, ' ') => words.extend(word.take()),
+                (None, '>') if word.as_deref() == Some("2") => return words,
+                (None, '#' | '|' | '>' | '<' | '&' | ';' | ')') => break,
+                _ => word.get_or_insert_default().push(character),
+            }
+        }
+        words.extend(word);
+        words
+    }
+
+    /// The calls of `skein` in a block of shell, or after the prompts of a session.
+    fn calls_in(block: &str) -> Vec<Vec<String>> {
+        let joined = block.replace("\\\n", " ");
+        let lines: Vec<&str> = match joined.split_once('\n') {
+            Some(("sh", script)) => script.lines().collect(),
+            Some(("console", session)) => session.lines().filter(|line| line.starts_with("$ ")).collect(),
+            _ => Vec::new(),
+        };
+        let mut calls = Vec::new();
+        for line in lines {
+            for (start, _) in line.match_indices("skein ") {
+                let before = &line[..start];
+                if before.is_empty() || before.ends_with([' ', '(']) {
+                    calls.push(shell_words(&line[start..]));
+                }
+            }
+        }
+        calls
+    }
+
+    #[test]
+    fn every_command_in_a_guide_is_accepted_by_the_command_line() {
+        let is_guide = |page: &&ManualPage| {
+            ["start/", "connect/", "migrate/", "operate/"].iter().any(|folder| page.path.starts_with(folder))
+        };
+        let mut parsed = 0;
+        let mut refused = Vec::new();
+        for page in PAGES.iter().filter(is_guide) {
+            for (index, part) in page.text.split("```").enumerate() {
+                let is_block = index % 2 == 1;
+                let calls = if is_block {
+                    calls_in(part)
+                } else {
+                    let spans = part.split('`').skip(1).step_by(2).filter(|span| span.starts_with("skein "));
+                    spans.map(|span| shell_words(&span.replace('\n', " "))).collect()
+                };
+                for words in calls {
+                    parsed += 1;
+                    let Err(error) = Arguments::try_parse_from(&words) else { continue };
+                    let is_wrong = match error.kind() {
+                        ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => false,
+                        ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand | ErrorKind::ArgumentConflict => true,
+                        // A sentence may leave out arguments, or give placeholders for them.
+                        _ => is_block,
+                    };
+                    if is_wrong {
+                        refused.push(format!("{}: {}\n{error}", page.path, words.join(" ")));
+                    }
+                }
+            }
+        }
+        assert!(refused.is_empty(), "{}", refused.join("\n"));
+        assert!(parsed > 200, "only {parsed} commands were found");
+    }
 
     #[test]
     fn every_page_of_the_manual_is_found_by_its_path() {

@@ -3,6 +3,7 @@
 mod bottleneck;
 mod first_table;
 mod grammar;
+mod guides;
 mod journey;
 mod reading;
 mod sessions;

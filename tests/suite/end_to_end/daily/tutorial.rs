@@ -1,7 +1,5 @@
 //! The tutorial, pasted into a terminal.
 
-use std::net::UdpSocket;
-
 use serde_json::json;
 use skein_tests::{Cli, Playbook, Readers, commands, free_address, python, run};
 
@@ -15,38 +13,39 @@ def read(terminal):
     return data
 sys.stdin.close()
 os.dup2(os.pipe()[0], 0)
-sys.exit(os.waitstatus_to_exitcode(pty.spawn(['bash', sys.argv[1]], read)))
+sys.exit(os.waitstatus_to_exitcode(pty.spawn(['bash', *sys.argv[1:]], read)))
 ";
-const UNTIL_THREE_ARE_ACTIVE: &str =
-    "until [ $(command skein node list | grep -c ' active ') = 3 ]; do kill -0 $NODE; sleep 1; done";
+/// Takes Gitea from the tests' cache, if that has the version which the page installs. Then gives the reader an empty home.
+const MACHINE: &str = r#"set -e
+trap 'kill $NODE $GITEA 2>/dev/null || true; wait' EXIT
+cached=$("$1" "$2" --install)
+micromamba() { grep -q "/${7/=/-}/" <<<"$cached"; mkdir -p gitea/bin; ln -s "$cached" gitea/bin; }
+mkdir home
+export HOME=$PWD/home USER=${USER:-tester}
+unset SKEIN_SERVER
+"#;
 
 #[test]
-fn twenty_commands_lead_from_a_copy_to_a_fleet_and_to_the_retirement() {
+#[ignore = "needs Gitea: run `tests/run forges`"]
+fn the_tutorial_leads_from_a_policy_with_a_repository_to_the_retirement() {
     let playbook = Playbook::new(PAGE);
-    let fleet_address = UdpSocket::bind("127.0.0.1:0").and_then(|socket| socket.local_addr()).unwrap();
-    let pasted = commands(PAGE)
-        .concat()
-        .replace("127.0.0.1:7400", &free_address())
-        .replace("127.0.0.1:7401", &fleet_address.to_string());
-    let (work, stop) = pasted.rsplit_once("kill $NODE").unwrap();
-    let pasted = format!("{work}{UNTIL_THREE_ARE_ACTIVE}\nkill $NODE{stop}");
-    let counting = "skein() { echo skein >> calls; command skein \"$@\"; }\nexport NO_COLOR=1\nunset SKEIN_SERVER";
-    let script = format!("set -e\ntrap 'kill $NODE 2>/dev/null || true; wait' EXIT\n{counting}\n{pasted}");
+    let pasted =
+        commands(PAGE).concat().replace("127.0.0.1:7400", &free_address()).replace("127.0.0.1:3000", &free_address());
     let folder = playbook.folder();
-    std::fs::write(folder.join("tutorial.sh"), script).unwrap();
+    std::fs::write(folder.join("tutorial.sh"), format!("{MACHINE}{pasted}")).unwrap();
     std::fs::write(folder.join("person.py"), PERSON).unwrap();
-    let mut shell = Cli::alone().shell(&format!("'{}' person.py tutorial.sh", python().display()));
+    let installer = concat!(env!("CARGO_MANIFEST_DIR"), "/python/forges/gitea.py");
+    let mut shell = Cli::alone().shell(&format!("'{0}' person.py tutorial.sh '{0}' '{installer}'", python().display()));
     shell.current_dir(folder);
     let screen = run(shell, "").ended_with(0).stdout;
     println!("{screen}");
     playbook.is_shown_by(&screen);
+    assert!(!folder.join("home/.ssh").exists(), "by default, Gitea rewrites the reader's authorized_keys");
 
-    let logs = ["node", "first", "second", "third"].map(|name| folder.join(format!("{name}.log")));
-    let starts = logs.iter().filter(|log| std::fs::read_to_string(log).unwrap().contains("listens at")).count();
-    assert_eq!(starts, 4);
-    let calls = std::fs::read_to_string(folder.join("calls")).unwrap().lines().count();
-    assert!(calls + starts <= 20, "{calls} calls of skein");
-
+    for (job, table) in [("load.sql", "orders"), ("names.sql", "customers"), ("revenue.py", "orders")] {
+        let deployed = std::fs::read_to_string(folder.join("jobs").join(job)).unwrap();
+        assert!(deployed.contains(&format!("lake.shop.{table}")), "{job}: {deployed}");
+    }
     let catalog = folder.join("lake/catalog.db");
     let read = |words: &[&str]| {
         Readers::default().document("lake.py", &[&["--catalog", catalog.to_str().unwrap()], words].concat())
