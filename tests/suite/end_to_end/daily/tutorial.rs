@@ -29,8 +29,8 @@ unset SKEIN_SERVER
 #[ignore = "needs Gitea: run `tests/run forges`"]
 fn the_tutorial_leads_from_a_policy_with_a_repository_to_the_retirement() {
     let playbook = Playbook::new(PAGE);
-    let pasted =
-        commands(PAGE).concat().replace("127.0.0.1:7400", &free_address()).replace("127.0.0.1:3000", &free_address());
+    let forge_port = free_address().replace("127.0.0.1:", "");
+    let pasted = commands(PAGE).concat().replace("3000", &forge_port).replace("127.0.0.1:7400", &free_address());
     let folder = playbook.folder();
     std::fs::write(folder.join("tutorial.sh"), format!("{MACHINE}{pasted}")).unwrap();
     std::fs::write(folder.join("person.py"), PERSON).unwrap();
