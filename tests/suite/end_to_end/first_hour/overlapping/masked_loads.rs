@@ -79,3 +79,14 @@ fn a_column_gets_no_hashes_under_a_second_key() {
     assert!(said.contains("another key"), "{said}");
     keyed("m3", "renamed", "a", 0);
 }
+
+#[test]
+fn the_masks_of_a_source_stand_in_for_the_record_that_an_earlier_release_did_not_write() {
+    let world = three_sources();
+    let beside = |folder: &str, mask: &str| append(folder, mask, "").replace(&format!("--state state-{folder}"), "");
+    run(&world, &beside("m1", REDACT), 0);
+    run(&world, "sed -i 's/skein[.]masked[.]/unknown./' new/default/t/metadata/*.json", 0);
+    let said = run(&world, &beside("m2", ""), 3);
+    assert!(said.contains("another load masks it"), "{said}");
+    run(&world, &beside("m2", REDACT), 0);
+}
