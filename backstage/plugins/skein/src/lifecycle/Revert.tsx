@@ -32,7 +32,7 @@ function RevertQuestion({ migration, effect, onClose }: RevertProps & { onClose:
     <Confirm verb="Revert" path="/revert" body={body} destructive onClose={onClose}>
       <Text as="p">{effect}</Text>
       <Await loaded={preview}>
-        {({ tables, staying, refused }) => (
+        {({ tables, staying, refused, notes }) => (
           <>
             {refused.map(({ migration: id, problem }) => (
               <ProblemAlert key={id} title={problem.dataset ?? undefined} problem={problem} />
@@ -55,6 +55,11 @@ function RevertQuestion({ migration, effect, onClose }: RevertProps & { onClose:
             {staying.length > 0 && (
               <Text as="p">These tables are retired, and stay cut over: {staying.join(', ')}</Text>
             )}
+            {notes?.map(note => (
+              <Text as="p" key={note}>
+                {note}
+              </Text>
+            ))}
           </>
         )}
       </Await>

@@ -55,6 +55,7 @@ pub(crate) async fn request(
             @if let Some(tag) = &loss.tag { p { "These writes stay under the tag " code { (tag) } " of " (table.target) "." } }
         } } } }
         @if let Some(split) = view.split() { p { "Some tables are retired, so " (split) "." } }
+        @for note in &view.notes { p { (note) } }
         @if let Some((code, loss)) = view.give_up.as_ref().zip(view.total_loss()) {
             (consent(GIVE_UP, code, &format!("Give up {loss}. The old tables never get them.")))
         }
