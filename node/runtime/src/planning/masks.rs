@@ -476,7 +476,7 @@ mod tests {
             ("compute: [{ name: c, sql: lower(c) }]", Some("c")),
             ("", Some("c")),
         ] {
-            let load = as_guest(ready(&spec(rules)));
+            let load = ready(&spec(rules));
             let found =
                 clear_column(&table_masks(&policy(&spec(MASK)), &ready(&spec(MASK))), &policy(&spec(rules)), &load);
             assert_eq!(found, expected, "{rules}");
