@@ -48,9 +48,9 @@ pub(super) fn scan(tokens: &mut [TokenWithSpan], most_brackets: usize) -> Result
 
 /// Whether a keyword names a column or one of our functions, although the parser would begin a form of its own with it.
 fn is_name(word: Keyword, next: Option<&Token>) -> bool {
-    use Keyword::{ANY, ARRAY, CURRENT_CATALOG, EXISTS, INTERVAL, MAP, SOME, STRUCT, TRIM, USER, VALUES};
+    use Keyword::{ANY, ARRAY, CURRENT_CATALOG, EXISTS, INTERVAL, MAP, RETURNING, SOME, STRUCT, TRIM, USER, VALUES};
     match word {
-        ANY | ARRAY | CURRENT_CATALOG | EXISTS | MAP | SOME | STRUCT | USER | VALUES => true,
+        ANY | ARRAY | CURRENT_CATALOG | EXISTS | MAP | RETURNING | SOME | STRUCT | USER | VALUES => true,
         TRIM => next != Some(&Token::LParen),
         INTERVAL => !matches!(next, Some(Token::SingleQuotedString(_) | Token::Number(..))),
         _ => false,

@@ -180,7 +180,8 @@ fn every_keyword_that_our_grammar_does_not_need_can_name_a_column() {
         "# < 1 and 1 = # and # - 1 > abs(#)",
         "# is null or # in (1, #) or # in (#) or not # or # like 'a'",
         "case when # then # else coalesce(#, #) end between # and #",
-        "#.#[0] = cast(# as int)",
+        // `array[0]` is refused, because other dialects mean a new array by it.
+        "#.#.items[0] = cast(# as int)",
         "trim(#) = substr(#, 1)",
     ];
     let keywords = sqlparser::keywords::ALL_KEYWORDS.iter().map(|keyword| keyword.to_lowercase());
