@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, DurationMillisecondArray, RecordBatch, TimestampMicrosecondArray};
+use arrow::array::{ArrayRef, DurationMillisecondArray, Int32Array, RecordBatch, TimestampMicrosecondArray};
 use parquet::arrow::ArrowWriter;
 use parquet::data_type::{Int96, Int96Type};
 use parquet::file::properties::WriterProperties;
@@ -16,6 +16,7 @@ use skein_model::problem::Code;
 use skein_model::round::{ListRequest, PartitionScope, SourceListing};
 use skein_model::source::{InspectionPurpose, KnownColumns, ReadOptions, SourceFormat};
 
+use super::column_types::write;
 use super::{PARQUET, TEXT, Warehouse, codes, columns};
 use crate::hive::Origin;
 
@@ -82,8 +83,10 @@ fn a_first_row_of_strings_needs_an_answer_unless_it_shows_names() {
 #[test]
 fn a_table_with_too_many_columns_is_refused() {
     let names: Vec<String> = (0..16_385).map(|number| format!("c{number}")).collect();
-    let found = of_csv(&format!("{}\n{}\n", names.join(","), vec!["1"; names.len()].join(",")));
-    assert_eq!(codes(&found), [Code::LayoutUnsupported]);
+    let values: ArrayRef = Arc::new(Int32Array::from(vec![1]));
+    let warehouse = Warehouse::new(None);
+    write(&warehouse, "t/a", names.iter().map(|name| (name.as_str(), values.clone())).collect());
+    assert_eq!(codes(&warehouse.inspect_with("t", &strict())), [Code::LayoutUnsupported]);
 }
 
 #[test]
