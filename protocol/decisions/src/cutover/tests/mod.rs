@@ -374,7 +374,7 @@ fn only_an_open_pull_request_at_the_approved_commit_without_an_obstacle_may_be_m
 fn a_merge_queue_holds_a_cut_over_up_only_if_skein_must_merge() {
     let queued = PullStatus { own_obstacle: Some("a merge queue".to_owned()), ..status(PullState::Open, "one") };
     for merges in [true, false] {
-        let shop = Shop::requested(CutoverSettings { merges, ..settings() });
+        let shop = Shop::at(S::Verify, CutoverSettings { merges, ..settings() });
         let judged = pulls::judge(shop.cutover(), &shop.cutover().commits["data/etl"], Some(&queued));
         assert_eq!(judged.is_err(), merges, "{judged:?}");
     }
