@@ -41,7 +41,6 @@ fn unpack() -> File {
 }
 
 #[test]
-#[ignore = "fails: an upgrade finds only the masks of the policy in force, and a later copy has replaced this one"]
 fn a_table_that_was_masked_without_a_record_refuses_clear_values() {
     let _lock = unpack();
     screen(r"mkdir more; printf 'id,email\n3,cy@more.org\n' > more/1.csv", 0);

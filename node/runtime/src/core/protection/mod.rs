@@ -6,12 +6,12 @@ use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::FoundSources;
-use skein_ledger::protection::{Protection, SourceReader, SourceTable, SourceUse};
+use skein_ledger::protection::{Concealment, HiddenColumn, Protection, SourceReader, SourceTable, SourceUse};
 use skein_ledger::{Entry, Migration, Phase, State};
 use skein_model::connection::is_object;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
-use skein_model::plan::{Plan, PlanKind};
+use skein_model::plan::{Origin, Plan, PlanKind};
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{LocationKey, original_name};
 use skein_model::source::SourceFiles;
@@ -189,7 +189,8 @@ impl Core {
 
     async fn sources_of(&self, migration: &Migration) -> Result<FoundSources, DocumentError> {
         let mut plan = None;
-        if let Some(summary) = migration.table_plan().or(migration.first_plan()) {
+        let summary = migration.table_plan().or(migration.first_plan());
+        if let Some(summary) = summary {
             match self.plan_with_tables(summary.hash).await {
                 Ok(stored) => plan = Some(stored),
                 // One lost plan must not stop the work of all teams.
@@ -213,10 +214,18 @@ impl Core {
         let reads_rows = plan.as_ref().is_some_and(|(plan, _)| {
             matches!(plan.kind(), PlanKind::FirstCopy | PlanKind::Comparison(_) | PlanKind::Update(_))
         });
+        let mut in_force = in_force.as_deref().map(source_use);
+        let was_never_recorded = summary.is_some_and(|summary| summary.source.is_none());
+        if was_never_recorded
+            && migration.committed_at.is_some()
+            && let Some((found, (plan, _))) = in_force.as_mut().zip(plan.as_ref())
+        {
+            add_masks_of_plan(plan, &mut found.columns.hidden);
+        }
         Ok(FoundSources {
             migration: migration.id,
             version,
-            in_force: in_force.as_deref().map(source_use),
+            in_force,
             planned: planned.as_deref().filter(|_| reads_rows).map(source_use),
         })
     }
@@ -243,6 +252,24 @@ fn source_use(policy: &Policy, plan: &Plan, tables: Vec<SourceTable>) -> SourceU
     SourceUse {
         changes_schema: plan.round().is_some_and(|round| round.changes_schema),
         ..SourceUse::new(policy, &original_name(&plan.source.dataset), tables, Some(&names))
+    }
+}
+
+/// Adds the masks of a plan that its policy no longer has. One that cannot be told from its expression counts as the strongest.
+fn add_masks_of_plan(plan: &Plan, hidden: &mut Vec<HiddenColumn>) {
+    for column in &plan.target.columns {
+        let Origin::Computed { sql, replaces: Some(source) } = &column.origin else { continue };
+        if !plan.masking.hides(source) || hidden.iter().any(|one| one.is_masked() && is_part_of(&one.path, source)) {
+            continue;
+        }
+        let mask = plan.masking.name_of(source, sql).unwrap_or_default();
+        let with = match mask.split_once(' ').unwrap_or((&mask, "")) {
+            ("hash", _) => Concealment::Hash,
+            ("keyedHash", _) => Concealment::KeyedHash,
+            ("keepLast", last) => last.parse().map_or(Concealment::Redact, Concealment::KeepLast),
+            _ => Concealment::Redact,
+        };
+        hidden.push(HiddenColumn { path: source.clone(), with, is_present: true });
     }
 }
 

@@ -33,7 +33,12 @@ pub(super) fn after_entry(state: &mut State, stamp: Stamp<'_>, entry: &Entry, an
     }
     let is_upgrade = stamp.format < Format::PROTECTED_SOURCES;
     if is_upgrade {
-        let open = state.migrations.values().filter(|one| is_unpublished_plan(one) || one.is_rejected());
+        // The ledger has only the newest version of a policy, so the masks of an older one are known only from its plans.
+        let is_of_older_version = |one: &Migration| {
+            one.committed_at.is_some() && state.record_of(one).is_some_and(|record| record.generation != one.generation)
+        };
+        let all = state.migrations.values();
+        let open = all.filter(|one| is_unpublished_plan(one) || one.is_rejected() || is_of_older_version(one));
         state.protections.unread = open.map(|one| one.id).collect();
     }
     if let Entry::VersionDecided { policy, approve: false, .. } = entry {
