@@ -149,13 +149,15 @@ fn missing_by_record(state: &State, policy: &Policy, plan: &Plan, head: Option<&
     let table = &head?.ownership;
     let mut others = loads::writers(table, plan.found_files()).into_iter().filter(|id| *id != plan.migration);
     others.find_map(|id| {
-        let recorded = recorded_masks(table, id);
-        if recorded.is_empty() {
-            return refusal(&masks_of_source(state, table, id, plan), "another load", policy, plan);
+        let mut masks = recorded_masks(table, id);
+        if masks.is_empty() {
+            masks = masks_of_source(state, table, id, plan);
         }
-        let mut problem = refusal(&recorded, "another load", policy, plan)?;
+        let mut problem = refusal(&masks, "another load", policy, plan)?;
         // Two loads that change to the same weaker mask, or to a new key, would otherwise wait for each other.
-        problem.next += &format!(". To change the mask of all loads, first unset the table's {}*", property_prefix(id));
+        let property = format!("{}COLUMN", property_prefix(id));
+        problem.next +=
+            &format!(". To change the mask of all loads, first set the table's property {property} to `[]`");
         Some(problem)
     })
 }

@@ -79,8 +79,8 @@ pub fn unmasked_load(table: &TableName, loader: &str, column: &str, statement: &
         format!("{table} has clear values from before its mask"),
         format!("{loader} has loaded rows into it without the mask of column {column}"),
         format!(
-            "add the mask to {loader}, wait until its rows have it, then run `skein resume TABLE`. If those rows have no clear \
-             values there, set the table's property {statement} instead"
+            "add the mask to {loader}, wait until its rows have it, then run `skein resume TABLE`. If its source is retired, \
+             mask those rows yourself. If they have no clear values there, set the table's property {statement} instead"
         ),
     )
 }
