@@ -98,13 +98,14 @@ impl HiveSource {
     }
 }
 
-/// An empty local folder, or a broken link, that should lead to one of a metastore's `partitions`. Folders within the table's `own`
-/// do not count, because overwrites and retention jobs empty those.
+/// An empty local folder, or a broken link, that should lead to one of a metastore's `partitions`. A partition's own parent and the
+/// folders within the table's `own` do not count, because overwrites and retention jobs empty those.
 fn empty_mount_point<'a>(own: &'a Path, partitions: &'a [PathBuf]) -> Option<&'a Path> {
     let mut parents = BTreeSet::new();
     for partition in partitions.iter().filter(|partition| places::object(partition).is_none()) {
         parents.extend(if partition.starts_with(own) { own.parent() } else { partition.parent() });
     }
+    parents.retain(|parent| Some(*parent) == own.parent() || !parent.exists());
     let nearest_existing = |parent: &'a Path| parent.ancestors().find(|folder| folder.symlink_metadata().is_ok());
     parents.into_iter().filter_map(nearest_existing).find(|folder| Files::is_vacant(folder))
 }
@@ -188,7 +189,7 @@ mod tests {
     fn a_missing_partition_is_on_an_unmounted_disk_only_below_an_empty_folder_outside_of_its_table() {
         let folder = tempfile::tempdir().unwrap();
         let at = |path: &str| folder.path().join(path);
-        for existing in ["warehouse/t/year=1", "mounted/t/day=1", "unmounted"] {
+        for existing in ["warehouse/t/year=1", "mounted/t/day=1", "unmounted", "logs/january"] {
             fs::create_dir_all(at(existing)).unwrap();
         }
         std::os::unix::fs::symlink(at("unmounted/t"), at("link")).unwrap();
@@ -196,6 +197,7 @@ mod tests {
             ("warehouse/t", "warehouse/t/year=1/month=1", None),
             ("warehouse/t", "mounted/t/day=1", None),
             ("warehouse/t", "mounted/t/day=2", None),
+            ("warehouse/t", "logs/january/01", None),
             ("warehouse/t", "unmounted/t/day=1", Some("unmounted")),
             ("warehouse/t", "link/day=1", Some("link")),
             ("unmounted/t", "unmounted/t/day=1", Some("unmounted")),
