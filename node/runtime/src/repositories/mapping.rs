@@ -113,6 +113,9 @@ async fn mark_spark_tables(
 ) -> Result<(), Problem> {
     let partitioned = tables.iter().filter(|table| table.columns.iter().any(|column| column.partition));
     let names: Vec<TableName> = partitioned.map(|table| table.old.clone()).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
     let found = match core.act(|plane| plane.spark_tables(connection.clone(), names.clone())).await {
         Ok(found) => BTreeSet::from_iter(found),
         Err(failure) if failure.class == Class::Permanent => {
