@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
-use skein_decisions::consumers::{ForgeFailure, RepositoryRef};
+use skein_decisions::consumers::{ForgeFailure, PullStatus, RepositoryRef};
 use skein_decisions::cutover::deployed;
 use skein_decisions::cutover::pulls::{self, PullAction, PullFinding};
 use skein_decisions::repositories::branch_of;
 use skein_ledger::consumers::PullState;
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::repositories::ReviewedCommit;
-use skein_ledger::{Entry, Migration, State};
+use skein_ledger::{Entry, State};
 use skein_model::ids::ConnectionName;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::Forges;
@@ -62,7 +62,8 @@ fn unanswered(why: impl Into<String>) -> Hindrance {
 /// When a repository keeps the step from ending. That is also recorded as the cut-over's problem.
 pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
     let section = core.ledger.read(|state| state.policies().get(&cutover.policy)?.repositories().cloned());
-    let mut bases: BTreeMap<String, Option<String>> = cutover.commits.keys().map(|name| (name.clone(), None)).collect();
+    let mut bases: BTreeMap<String, Option<String>> =
+        cutover.commits.iter().map(|(name, pull)| (name.clone(), Some(pull.base_branch.clone()))).collect();
     if cutover.step != CutoverStep::Merge {
         bases.extend(section.iter().flat_map(|all| &all.include).map(|one| (one.name.clone(), one.branch.clone())));
     }
@@ -85,9 +86,10 @@ pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
     };
     let mut outcomes = stream::iter(bases).map(ask).buffered(REPOSITORIES_AT_ONCE);
     let mut findings = Vec::new();
-    let mut is_only_forge = true;
+    let mut is_only_outage = true;
+    let patience_left = || (cutover.since() + deployed::OUTAGE_LIMIT_MILLIS).saturating_sub(core.now());
     while let Some((name, outcome)) = outcomes.next().await {
-        is_only_forge &= !matches!(outcome, Err(Hindrance::Pull(_)));
+        is_only_outage &= matches!(outcome, Ok(()) | Err(Hindrance::Forge(ForgeFailure::Outage { .. })));
         match outcome {
             Ok(()) => {}
             Err(Hindrance::Pull(finding)) => findings.push((name, finding)),
@@ -99,6 +101,9 @@ pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
                     pause = pause.max(Duration::from_millis(millis));
                     break;
                 }
+                if patience_left() == 0 && is_plain_abort() {
+                    break;
+                }
             }
         }
     }
@@ -108,8 +113,8 @@ pub async fn settle(core: &Core, cutover: &Cutover) -> Result<(), Unsettled> {
         return Ok(());
     };
     // An outage is not recorded here, because a recorded problem counts as a sign of new code.
-    if is_only_forge && is_plain_abort() {
-        let left = (cutover.since() + deployed::OUTAGE_LIMIT_MILLIS).saturating_sub(now);
+    if is_only_outage && is_plain_abort() {
+        let left = patience_left();
         if left > 0 {
             return Err(Unsettled { problem, pause: pause.min(Duration::from_millis(left)) });
         }
@@ -196,27 +201,29 @@ impl Visit<'_> {
         let Self { core, cutover, forges, repository } = self;
         let branch = core.ledger.read(|state| branch_of(state, &cutover.policy, cutover.number));
         let heads = forges.heads(repository, base, &branch).await?;
-        // One that was never merged stays open, as a draft.
-        let newest = forges.pull(repository, &branch, Some(true)).await?;
-        let merged =
-            newest.filter(|found| found.pull.state == PullState::Merged && found.base_branch == heads.base_branch);
-        // An opposite would also roll back the jobs of a table that stays cut over.
-        if let Some(merged) = merged
-            && core.ledger.read(|state| cutover.migrations(state).all(Migration::is_back))
-        {
+        let check_code =
+            || core.ledger.read(|state| deployed::check_old_code(state, cutover, &repository.name, &heads));
+        let to_roll_back = self.merged_pull(&branch, &heads.base_branch).await;
+        if to_roll_back.is_err() {
+            // New code outranks an outage, which would let the writers of an abort go on.
+            check_code()?;
+        }
+        if let Some(merged) = to_roll_back? {
             // The merge is recorded first, so that no later outage lets the writers go on.
             if cutover.is_aborting() && cutover.problem.is_none() {
                 return Err(obstacle(format!("{} was merged", merged.pull.url)));
             }
             self.roll_back(&branch, merged.number).await?;
         }
-        core.ledger.read(|state| {
-            let outage = state.followed(&cutover.policy, &repository.name).filter(|followed| followed.is_outage);
-            match (deployed::check_old_code(state, cutover, &repository.name, &heads), outage) {
-                (Err(finding), Some(_)) => Err(unanswered(finding.why())),
-                (checked, _) => checked.map_err(Hindrance::Pull),
-            }
-        })
+        Ok(check_code()?)
+    }
+
+    /// The pull request that needs an opposite. One that was never merged stays open, as a draft.
+    async fn merged_pull(&self, branch: &str, base_branch: &str) -> Result<Option<PullStatus>, Hindrance> {
+        let newest = self.forges.pull(&self.repository, branch, Some(true)).await?;
+        let merged = newest.filter(|found| found.pull.state == PullState::Merged && found.base_branch == base_branch);
+        let judge = |state: &State| pulls::needs_opposite(state, self.cutover, &self.repository.name, merged.is_some());
+        Ok(if self.core.ledger.read(judge)? { merged } else { None })
     }
 
     async fn roll_back(&self, merged_branch: &str, number: u64) -> Result<(), Hindrance> {

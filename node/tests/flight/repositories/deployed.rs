@@ -98,6 +98,52 @@ fn a_repository_that_had_no_pull_request_holds_a_revert_up_too() {
 }
 
 #[test]
+fn a_revert_ends_once_a_repository_that_left_the_policy_has_its_opposite() {
+    simulate(async {
+        let shop = Shop::on_probation().await;
+        shop.site.apply(&policy_with(&[ETL], UNATTENDED)).await;
+        shop.revert().await;
+        assert!(shop.forge.merge_by_hand(ETL));
+        assert!(shop.forge.merge_by_hand(REPORTS));
+        shop.reach(1, CutoverStep::Done).await;
+        assert_eq!(shop.forge.writer_actions(), ["stop", "switch", "stop", "revert"]);
+    });
+}
+
+#[test]
+fn code_that_was_put_in_place_without_its_pull_request_must_be_restored_by_a_person() {
+    simulate(async {
+        let shop = Shop::approved().await;
+        shop.forge.set_refusing_merges(ETL, true);
+        shop.skip_to(2);
+        shop.reach(1, CutoverStep::Merge).await;
+        sleep(A_WHILE).await;
+        shop.site.post(DECISION, r#"{"decision": "confirm"}"#).await;
+        shop.reach(1, CutoverStep::Done).await;
+        shop.revert().await;
+        assert!(shop.forge.merge_by_hand(REPORTS));
+        sleep(A_WHILE).await;
+        assert_names(&shop.inbox().await, &[ETL, "restore the old code"]);
+        assert_eq!(shop.forge.writer_actions(), ["stop", "switch", "stop"]);
+    });
+}
+
+#[test]
+fn a_commit_that_cannot_be_scanned_keeps_the_writers_of_an_abort_stopped() {
+    simulate(async {
+        let shop = Shop::approved().await;
+        shop.skip_to(2);
+        shop.reach(1, CutoverStep::Quiet).await;
+        (0..1_000).for_each(|_| shop.forge.fail_next(ForgeCall::Prepare, ForgeFault::Outage));
+        shop.forge.commit_moved(ETL, &new_job());
+        shop.site.post(DECISION, ABORT).await;
+        sleep(2 * A_WHILE).await;
+        assert_names(&shop.inbox().await, &[ETL, "not scanned"]);
+        assert_eq!(shop.forge.writer_actions(), ["stop"]);
+    });
+}
+
+#[test]
 fn an_early_merge_that_another_pull_request_hides_keeps_the_writers_of_an_abort_stopped() {
     simulate(async {
         let shop = Shop::start(UNATTENDED).await;

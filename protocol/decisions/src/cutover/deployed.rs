@@ -73,7 +73,10 @@ pub fn check_old_code(
     repository: &str,
     heads: &RepositoryHeads,
 ) -> Result<(), PullFinding> {
-    if defects::is(Defect::DeployedCodeIgnored) {
+    // A repository that has left the policy is not scanned, so only its opposite pull request counts.
+    let section = state.policies().get(&cutover.policy).and_then(PolicyRecord::repositories);
+    let is_named = section.is_some_and(|section| section.include.iter().any(|one| one.name == repository));
+    if !is_named || defects::is(Defect::DeployedCodeIgnored) {
         return Ok(());
     }
     let is_scanned = |followed: &&FollowedRepository| {

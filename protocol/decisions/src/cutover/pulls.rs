@@ -98,6 +98,33 @@ pub fn may_merge(state: &State, cutover: &Cutover, repository: &str, base: &str)
     }
 }
 
+/// Whether the newest pull request of a repository, which `is_merged` or not, needs an opposite before the writers go back.
+///
+/// # Errors
+/// When a person has put its code in place in another way, which a scan may not show.
+pub fn needs_opposite(
+    state: &State,
+    cutover: &Cutover,
+    repository: &str,
+    is_merged: bool,
+) -> Result<bool, PullFinding> {
+    let approved = cutover.commits.get(repository);
+    if let Some(approved) = approved
+        && !is_merged
+        && cutover.began.contains_key(&CutoverStep::Done)
+    {
+        let url = &approved.url;
+        let why = format!("the code of {url} was put in place without it, so a person must restore the old code");
+        return Err(PullFinding::Obstacle(why));
+    }
+    // An opposite must not roll back the jobs of a table that stays cut over. Without an approval, it may be about any table.
+    let keeps_moved_jobs = match approved {
+        Some(_) => !cutover.migrations(state).all(Migration::is_back),
+        None => state.migrations_of_policy(&cutover.policy).any(Migration::is_handed_over),
+    };
+    Ok(is_merged && !keeps_moved_jobs)
+}
+
 /// The branch of the pull request that rolls back the one with this number.
 #[must_use]
 pub fn opposite_branch(merged_branch: &str, number: u64) -> String {

@@ -37,8 +37,7 @@ impl ScanInputs {
         let policy = &record.policy.name;
         let tables = newest_tables(state, record);
         let cutover = open_cutover(state, policy);
-        // The cut-over rolls pull requests back then, and needs only the scans of the base branches.
-        let only_scans = cutovers_of(state, policy).any(|cutover| cutover.step == CutoverStep::MergeBack);
+        let only_scans = waits_for_old_code(state, policy);
         let moves = |table: &&Migration| match cutover {
             _ if only_scans => false,
             _ if table.is_handed_over() => true,
@@ -117,6 +116,11 @@ fn cutovers_of<'a>(state: &'a State, policy: &'a PolicyName) -> impl Iterator<It
     state.cutovers().values().filter(move |cutover| cutover.policy == *policy)
 }
 
+/// Such a cut-over rolls pull requests back, and needs only the scans of the base branches. Nothing is edited meanwhile.
+fn waits_for_old_code(state: &State, policy: &PolicyName) -> bool {
+    cutovers_of(state, policy).any(|cutover| cutover.step == CutoverStep::MergeBack)
+}
+
 /// The cut-over that a policy's pull requests are for: the oldest that has not ended.
 #[must_use]
 pub fn open_cutover<'a>(state: &'a State, policy: &'a PolicyName) -> Option<&'a Cutover> {
@@ -128,6 +132,10 @@ pub fn open_cutover<'a>(state: &'a State, policy: &'a PolicyName) -> Option<&'a 
 pub fn unread_repository(state: &State, policy: &PolicyName) -> Option<Problem> {
     let record = state.policies().get(policy)?;
     let named = &record.repositories()?.include;
+    if waits_for_old_code(state, policy) {
+        let why = "a cut-over of the policy waits for the old code, and no job is edited meanwhile";
+        return Some(Problem::new(Code::WrongPhase, "the code of the jobs", why, "finish that cut-over first"));
+    }
     let inputs = ScanInputs::of(state, record);
     let unread = named.iter().filter(|one| !inputs.is_current(state.followed(policy, &one.name)));
     let mut first = None;
