@@ -211,7 +211,7 @@ impl Visit<'_> {
         if let Some(merged) = to_roll_back? {
             // The merge is recorded first, so that no later outage lets the writers go on.
             if cutover.is_aborting() && cutover.problem.is_none() {
-                return Err(obstacle(format!("{} was merged", merged.pull.url)));
+                return Err(obstacle(format!("{} was merged, and Skein opens its opposite next", merged.pull.url)));
             }
             self.roll_back(&branch, merged.number).await?;
         }
