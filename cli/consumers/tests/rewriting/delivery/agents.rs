@@ -66,7 +66,7 @@ fn a_bad_edit_is_discarded_and_the_next_try_is_told_why() {
         ("true".to_owned(), "no use has moved"),
         ("echo 'SELECT 1' >a.sql".to_owned(), "has vanished"),
         (format!("{RIGHT}; echo ';SELECT id FROM music.towns' >>a.sql"), "new or wrong use of music.towns"),
-        (format!("{RIGHT}; echo 'LIMIT 1' >>a.sql"), "the new code 1 row"),
+        (format!("{RIGHT}; echo 'LIMIT 1' >>a.sql"), "the old code gives more rows than the new code"),
         (format!("{RIGHT}; echo 'WHERE boom' >>a.sql"), "withheld"),
         (format!("{RIGHT}; echo '-- skein:ignore' >>a.sql"), "a comment with"),
         (format!("{RIGHT}; echo \"-- $TASKS\" >>a.sql"), "a value of its environment"),
