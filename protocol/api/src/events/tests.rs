@@ -80,7 +80,7 @@ fn an_event_says_what_happened_to_whom() {
     let done = Entry::BatchDone { fence, batch, attempt, result: skein_model::hash::Hash256::default(), totals };
     let done = event(&mut scenario, done).unwrap();
     let done = seen(&scenario, &done);
-    assert_eq!(done.what, "d.a: batch 0.0 is done: 1,000 rows read, 990 written; its only batch is done");
+    assert_eq!(done.what, "d.a: batch 0.0 is done: 1,000 rows read, 990 written; all 1 batches are done");
     assert_eq!(
         (done.kind, done.policy, done.migrations[0].phase),
         (EventKind::BatchDone, Some("p".into()), Phase::Validation)
